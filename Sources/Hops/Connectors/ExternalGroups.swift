@@ -22,8 +22,8 @@ public func externalBatch(of group: FeatureGroup, limit: Int? = nil, in context:
     do {
         let (path, columns) = try source.read(limit: limit.map { min($0, 1 << 60) }, fields: group.fields)
         let cells = try group.features.map { "\(try column($0.name, in: columns).sqlName) AS \($0.name.sqlName)" }
-        let projected = try context.scratchPath(".parquet")
-        try context.engine.copy("SELECT \(cells.joined(separator: ", ")) FROM \(Engine.parquet([path]))", to: projected)
+        let query = "SELECT \(cells.joined(separator: ", ")) FROM \(Engine.parquet([path]))"
+        let projected = try context.saveScratch(query).path
         Files.remove(path)
         defer { Files.remove(projected) }
         let file = context.stage(projected, named: selection.table ?? "query")

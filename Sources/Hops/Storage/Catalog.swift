@@ -23,12 +23,10 @@ extension FeatureStore {
     @discardableResult
     public func update<T: StoredRecord>(_ record: T, _ change: (inout T) throws -> Void) throws -> T {
         try catalog.write { db in
-            guard var current = try fetch(T.self, "id = ?", [record.id], in: db).first else {
-                throw Self.deleted(record)
-            }
-            try change(&current)
-            try save(current, in: db)
-            return current
+            var changed = try current(record, in: db)
+            try change(&changed)
+            try save(changed, in: db)
+            return changed
         }
     }
 
@@ -44,8 +42,10 @@ extension FeatureStore {
     }
 
     /// The record as it is now.
-    public func current<T: StoredRecord>(_ record: T) throws -> T {
-        guard let found = try find(T.self, id: record.id) else { throw Self.deleted(record) }
+    public func current<T: StoredRecord>(_ record: T) throws -> T { try catalog.read { try current(record, in: $0) } }
+
+    func current<T: StoredRecord>(_ record: T, in db: Database) throws -> T {
+        guard let found = try fetch(T.self, "id = ?", [record.id], in: db).first else { throw Self.deleted(record) }
         return found
     }
 

@@ -3,7 +3,7 @@ internal import GRDB
 internal import HopsFiles
 public import HopsModel
 
-/// Checked rows in a scratch file, ready to be committed.
+/// Rows in a scratch file. Those from `prepare` are checked, and ready to be committed.
 public struct Batch {
     public let path: String
     /// After duplicates were removed.
@@ -13,12 +13,17 @@ public struct Batch {
 extension StoreContext {
     private static let compactionFileCount = 32
 
+    /// Writes the result of a query to a scratch Parquet file.
+    public func saveScratch(_ query: String) throws -> Batch {
+        let path = try scratchPath(".parquet")
+        return Batch(path: path, rows: try engine.copy(query, to: path).rows)
+    }
+
     /// Prepares the result of a query that has a column for each feature. The columns are cast to the features' types.
     public func prepare(query: String, for group: FeatureGroup) throws -> Batch {
         let columns = group.features.map { "CAST(\($0.name.sqlName) AS \($0.type.sql)) AS \($0.name.sqlName)" }
-        let path = try scratchPath(".parquet")
-        try engine.copy("SELECT \(columns.joined(separator: ", ")) FROM (\(query)\n)", to: path)
-        return try prepare(parquet: path, for: group)
+        let cast = try saveScratch("SELECT \(columns.joined(separator: ", ")) FROM (\(query)\n)")
+        return try prepare(parquet: cast.path, for: group)
     }
 
     /// Checks keys, event times and embeddings, and keeps the last of the rows with one identity.
@@ -53,12 +58,11 @@ extension StoreContext {
         }
         let total = counts?["total"]?.integer ?? 0
         if counts?["hashes"]?.integer == total { return Batch(path: path, rows: total) }
-        let unique = try scratchPath(".parquet")
         let query = """
             SELECT * EXCLUDE (_hops_row) FROM \(numbered)
             WHERE _hops_row IN (SELECT max(_hops_row) FROM \(numbered) GROUP BY \(group.identity.sqlNames))
             """
-        return Batch(path: unique, rows: try engine.copy(query, to: unique).rows)
+        return try saveScratch(query)
     }
 
     /// Adds rows to a group atomically, then updates the online store and compacts if that is due.
@@ -75,10 +79,9 @@ extension StoreContext {
 
     /// A file for a commit without rows.
     func emptyBatch(for group: FeatureGroup) throws -> Batch {
-        let path = try scratchPath(".parquet")
-        try engine.copy("SELECT \(group.identity.sqlNames) FROM (\(Self.resolve(GroupFiles(), of: group)))", to: path)
-        try Files.sync(path)
-        return Batch(path: path, rows: 0)
+        let batch = try saveScratch("SELECT \(group.identity.sqlNames) FROM (\(Self.resolve(GroupFiles(), of: group)))")
+        try Files.sync(batch.path)
+        return batch
     }
 
     /// After a restore, a remote online store can be ahead, and a new commit would hide that.
@@ -94,9 +97,7 @@ extension StoreContext {
         try Files.sync(batch.path)
         try rewindOnlineStore(group)
         let commit: Commit? = try store.catalog.write { db in
-            guard let current = try store.fetch(FeatureGroup.self, "id = ?", [group.id], in: db).first else {
-                throw FeatureStore.deleted(group)
-            }
+            let current = try store.current(group, in: db)
             guard current.timeUnit == group.timeUnit else {
                 throw HopsError(.conflict, "another writer set the time unit of `\(group.name)`", hint: "try again")
             }

@@ -38,9 +38,7 @@ extension StoreContext {
     private func identities(_ selection: RowSelection, in tables: [String], of group: FeatureGroup) throws -> Batch {
         let names = (group.identity + selection.columns.filter { !group.identity.contains($0) }).sqlNames
         let all = tables.map { "SELECT \(names) FROM \($0)" }.joined(separator: " UNION ALL ")
-        let path = try scratchPath(".parquet")
-        let query = "SELECT DISTINCT \(group.identity.sqlNames) FROM (\(selection.rows(in: "(\(all))")))"
-        return Batch(path: path, rows: try engine.copy(query, to: path).rows)
+        return try saveScratch("SELECT DISTINCT \(group.identity.sqlNames) FROM (\(selection.rows(in: "(\(all))")))")
     }
 
     /// The rows that commits in a range removed.

@@ -131,7 +131,7 @@ extension StoreContext {
     /// The versions before a selected one are erased too, because they would take its place. Later ones stay.
     private func erasureLimits(_ selection: RowSelection, in versions: String, of group: FeatureGroup) throws -> Batch {
         let deletions = try [0] + store.commits(of: group).filter { $0.kind == .delete }.map(\.id)
-        let (names, path) = (group.identity.sqlNames, try scratchPath(".parquet"))
+        let names = group.identity.sqlNames
         let query = """
             SELECT \(names), coalesce(min(\(commitColumn)) FILTER (\(commitColumn) > _hops_last
                 AND \(commitColumn) NOT IN (\(deletions.map { String($0) }.joined(separator: ", ")))), \(Int64.max)) AS _hops_kept
@@ -139,7 +139,7 @@ extension StoreContext {
                 SELECT \(names), max(\(commitColumn)) AS _hops_last FROM (\(selection.rows(in: versions))) GROUP BY \(names)
             ) _hops_new ON \(Self.sameSQL(group.identity))) GROUP BY \(names)
             """
-        return Batch(path: path, rows: try engine.copy(query, to: path).rows)
+        return try saveScratch(query)
     }
 
     /// The files of all commits and the snapshot, oldest first. It removes all other files that can hold values: old
@@ -176,11 +176,7 @@ extension StoreContext {
         }
         try store.sweep()
         // A killed command leaves its upload. A recent one can belong to a command that still runs.
-        for name in Files.list(store.directory + "/transfers")
-        where Files.isRandomName(String(name.trimmingPrefix(".hops-"))) {
-            let path = "\(store.directory)/transfers/\(name)"
-            if Files.age(path) > 3600 { Files.remove(path) }
-        }
+        store.removeTransfers(olderThan: 3600)
         // The message of a failed job can quote a value.
         try store.catalog.write {
             try $0.execute(

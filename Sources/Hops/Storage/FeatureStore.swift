@@ -127,12 +127,7 @@ public final class FeatureStore: Sendable {
             let path = "\(directory)/scratch/\(name)"
             if let lock = try? Files.lock(path, waits: false) { withExtendedLifetime(lock) { Files.remove(path) } }
         }
-        // The store may be in a directory that already had such a folder, so only files with our names are removed.
-        for name in Files.list(directory + "/transfers") where Files.isRandomName(String(name.trimmingPrefix(".hops-")))
-        {
-            let path = "\(directory)/transfers/\(name)"
-            if Files.age(path) > 86400 { Files.remove(path) }
-        }
+        removeTransfers(olderThan: 86400)
         // Files enter these folders only inside a write transaction, so here a file without a row is an orphan.
         try catalog.write { db in
             let ids = try Int64.fetchSet(db, sql: "SELECT id FROM records")
@@ -163,6 +158,15 @@ public final class FeatureStore: Sendable {
             // Zeros would take no space on a file system that compresses.
             let noise = (0..<(1 << 15)).map { (index: UInt64) in index.hashValue }
             try Files.write(reservePath) { try $0.write(noise.withUnsafeBytes(Array.init)) }
+        }
+    }
+
+    func removeTransfers(olderThan seconds: Int) {
+        // The store may be in a directory that already had such a folder, so only files with our names are removed.
+        for name in Files.list(directory + "/transfers") where Files.isRandomName(String(name.trimmingPrefix(".hops-")))
+        {
+            let path = "\(directory)/transfers/\(name)"
+            if Files.age(path) > seconds { Files.remove(path) }
         }
     }
 

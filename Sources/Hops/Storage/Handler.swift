@@ -62,10 +62,14 @@ extension [Handler] {
     public func call<Request, Reply>(
         _ operation: Operation<Request, Reply>, _ request: Request, in context: StoreContext
     ) throws -> Reply {
-        guard let handler = first(where: { $0.info.id == operation.info.id }) else {
-            throw HopsError(.failed, "this store does not support \(operation.info.id)")
+        try handler(for: operation.info).perform(Value(encoding: request), context).decode()
+    }
+
+    fileprivate func handler(for operation: OperationInfo) throws -> Handler {
+        guard let found = first(where: { $0.info.id == operation.id }) else {
+            throw HopsError(.failed, "this store does not support \(operation.id)")
         }
-        return try handler.perform(Value(encoding: request), context).decode()
+        return found
     }
 }
 
@@ -83,9 +87,7 @@ public final class LocalClient: StoreClient {
     deinit { copies.withLock { $0.forEach(Files.remove) } }
 
     public func call<Request, Reply>(_ operation: Operation<Request, Reply>, _ request: Request) throws -> Reply {
-        guard let handler = handlers.first(where: { $0.info.id == operation.info.id }) else {
-            throw HopsError(.failed, "this store does not support \(operation.info.id)")
-        }
+        let handler = try handlers.handler(for: operation.info)
         return try handler.run(Value(encoding: request), on: store, creator: environmentValue("USER") ?? "local")
             .decode()
     }

@@ -47,9 +47,7 @@ extension StoreContext {
         try change(&changed)
         let redefinition = try Redefinition(from: group, to: changed, in: self)
         changed = try store.catalog.write { db in
-            guard var current = try store.fetch(FeatureGroup.self, "id = ?", [group.id], in: db).first else {
-                throw FeatureStore.deleted(group)
-            }
+            var current = try store.current(group, in: db)
             try change(&current)
             try store.save(current, in: db)
             try redefinition.commit(in: db, self)

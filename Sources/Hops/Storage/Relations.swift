@@ -82,9 +82,7 @@ extension StoreContext {
     public func files(of group: FeatureGroup, asOf commit: Int64? = nil) throws -> GroupFiles {
         let files = try files(of: group, after: 0, upTo: commit ?? .max)
         guard !files.deletions.isEmpty || group.hasChangedSchema else { return files }
-        let path = try scratchPath(".parquet")
-        try engine.copy(Self.resolve(files, of: group), to: path)
-        return GroupFiles(snapshot: path)
+        return GroupFiles(snapshot: try saveScratch(Self.resolve(files, of: group)).path)
     }
 
     /// The number of rows after upserts. It is counted once for each commit.
@@ -113,19 +111,19 @@ extension StoreContext {
         guard files.count > 1 else { return head }
         // The newest commits can have features that were added after the caller read the group.
         let group = try store.current(group)
-        let path = try scratchPath(".parquet")
-        let rows = try engine.copy(Self.resolve(files, of: group), to: path).rows
-        try Files.sync(path)
+        let snapshot = try saveScratch(Self.resolve(files, of: group))
+        try Files.sync(snapshot.path)
         try store.catalog.write { db in
             guard try store.exists(group.id, in: db) else { throw FeatureStore.deleted(group) }
             let newest = try Int64.fetchOne(
                 db, sql: "SELECT max(id) FROM commits WHERE group_id = ? AND has_snapshot", arguments: [group.id])
             guard newest ?? 0 < head else { return }
-            try Files.move(path, to: store.snapshotPath(group.id, head))
+            try Files.move(snapshot.path, to: store.snapshotPath(group.id, head))
             try db.execute(
                 sql: "UPDATE commits SET has_snapshot = 0 WHERE group_id = ? AND has_snapshot", arguments: [group.id])
             try db.execute(
-                sql: "UPDATE commits SET has_snapshot = 1, total_rows = ? WHERE id = ?", arguments: [rows, head])
+                sql: "UPDATE commits SET has_snapshot = 1, total_rows = ? WHERE id = ?",
+                arguments: [snapshot.rows, head])
         }
         return head
     }

@@ -79,12 +79,6 @@ extension StoreContext {
         }
         return groups.compactMap { known[$0.id] }
     }
-
-    /// Writes the result of a query to a scratch Parquet file.
-    public func saveScratch(_ query: String) throws -> (path: String, rows: Int64) {
-        let path = try scratchPath(".parquet")
-        return (path, try engine.copy(query, to: path).rows)
-    }
 }
 
 /// The groups that a request names.

@@ -43,8 +43,7 @@ func narrowTables(for columns: [String], keeping common: [String] = [], from tab
     while size * width < columns.count { size *= width }
     return try stride(from: 0, to: columns.count, by: size).flatMap { start in
         let part = Array(columns[start...].prefix(size))
-        let path = try context.scratchPath(".parquet")
-        try context.engine.copy("SELECT \((part + common).sqlNames) FROM \(table)", to: path)
+        let path = try context.saveScratch("SELECT \((part + common).sqlNames) FROM \(table)").path
         guard part.count > width else { return Array(repeating: Engine.parquet([path]), count: part.count) }
         defer { Files.remove(path) }
         return try narrowTables(for: part, keeping: common, from: Engine.parquet([path]), in: context)
