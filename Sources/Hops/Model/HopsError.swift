@@ -31,6 +31,9 @@ public struct HopsError: Error, Codable, Hashable, Sendable, CustomStringConvert
         return "choose one of: " + names.prefix(20).joined(separator: ", ") + (names.count > 20 ? ", ..." : "")
     }
 
+    /// Whether the other side gave no answer, so that another attempt may succeed.
+    public var isTransient: Bool { code == .unreachable || code == .timedOut }
+
     /// The same codes as those of `hivemind`.
     public var exitCode: Int32 {
         switch code {

@@ -54,9 +54,16 @@ public final class Platform: Sendable {
         return cluster
     }
 
+    /// Calls an endpoint of Hivemind that takes no body, within `timeout`.
+    public func call<Reply: Codable & Sendable>(
+        _ endpoint: Endpoint<some Decodable & Sendable, Reply>, query: [(String, String?)] = []
+    ) throws -> Reply {
+        try requireCluster().call(endpoint, query: query, timeout: timeout)
+    }
+
     /// Who Hivemind takes this process for. The answer is kept.
     public func identity() throws -> IdentityView {
-        try knownIdentity.once { try requireCluster().call(TokenAPI.whoAmI, timeout: timeout) }
+        try knownIdentity.once { try call(TokenAPI.whoAmI) }
     }
 
     /// The namespace to work in. Hivemind's lists cover all namespaces for an admin, so filter them by this.
@@ -72,7 +79,7 @@ public final class Platform: Sendable {
     public func services() throws -> [ServiceView] {
         try knownServices.once {
             let namespace = try namespace()
-            return try requireCluster().call(ServiceAPI.list, timeout: timeout).items
+            return try call(ServiceAPI.list).items
                 .filter { $0.namespace == namespace }.sorted { ($0.app, $0.name) < ($1.app, $1.name) }
         }
     }
@@ -81,7 +88,7 @@ public final class Platform: Sendable {
     public func externalServices() throws -> [ExternalServiceView] {
         try knownExternals.once {
             let namespace = try namespace()
-            return try requireCluster().call(ExternalServiceAPI.list, timeout: timeout).items
+            return try call(ExternalServiceAPI.list).items
                 .filter { $0.namespace == namespace }
         }
     }

@@ -35,6 +35,11 @@ extension Output {
         try outcome.get()
     }
 
+    /// Like `json`, and adds the key `source`.
+    public func json(_ item: some Encodable, source: String) throws {
+        try json(Value(encoding: item).adding("source", .text(source)))
+    }
+
     /// Like `list`, and adds the key `source` to each JSON object.
     /// - Parameter source: who answered: a kind's raw value, `hivemind` or `store`.
     public func list<Item: Encodable>(_ items: [Item], source: String, _ head: [String], row: (Item) -> [String]) throws

@@ -34,6 +34,12 @@ public struct ServiceHTTP: Sendable {
         try json(of: send(method, path, query: query, body: body))
     }
 
+    /// The elements of a successful reply that must be a JSON list.
+    public func list(_ path: String, query: Query = []) throws -> [Value] {
+        guard let items = try json("GET", path, query: query).list else { throw unexpected() }
+        return items
+    }
+
     /// The reply, whatever its status is.
     public func send(_ method: String, _ path: String, query: Query = [], body: Value? = nil) throws -> HTTPResponse {
         try send(request(method, path, query: query, body: body))

@@ -39,7 +39,7 @@ public final class ReplicaBackend: StoreBackend {
         do { return try handler.run(request, on: store, creator: caller.user) } catch let local {
             // The copy may not have the newest view or dataset yet.
             do { return try client(caller.project).call(handler.info, request, timeout: .seconds(10)) } catch {
-                throw [.unreachable, .timedOut].contains(HopsError(wrapping: error).code) ? local : error
+                throw HopsError(wrapping: error).isTransient ? local : error
             }
         }
     }

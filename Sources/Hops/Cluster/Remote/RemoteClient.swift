@@ -97,7 +97,7 @@ public struct RemoteClient: StoreClient {
                 let received = try explained(until: deadline) { try await http.send(request) }
                 response = received
                 return try reply(in: received)
-            } catch var error as HopsError where [.unreachable, .timedOut].contains(error.code) {
+            } catch var error as HopsError where error.isTransient {
                 // An error from the server is the outcome of the operation, so another attempt would not change it.
                 if let response, (try? Value(json: response.body).decode(HopsError.self)) != nil { throw error }
                 attemptsLeft -= 1

@@ -54,11 +54,11 @@ private struct CertsStatus: ParsableCommand {
 
     func run() throws {
         let platform = try options.platform()
-        let (cluster, namespace) = (try platform.requireCluster(), try platform.namespace())
+        let namespace = try platform.namespace()
         var certificates: [Certificate] = []
         if try platform.identity().role == APIRole.admin.rawValue {
             do {
-                let nodes = try cluster.call(SecurityAPI.certificates, timeout: platform.timeout).items
+                let nodes = try platform.call(SecurityAPI.certificates).items
                 certificates = nodes.map { .init($0) }
             } catch let error as HopsError where error.code == .conflict {
                 Output.note("nodes have certificates only after `hivemind cluster init`; showing those of routes")
@@ -67,7 +67,7 @@ private struct CertsStatus: ParsableCommand {
             Output.note("only an admin may see the certificates of nodes; showing those of routes")
         }
         var domains: Set<String> = []
-        for route in try cluster.call(RouteAPI.list, timeout: platform.timeout).items
+        for route in try platform.call(RouteAPI.list).items
         where route.namespace == namespace && route.spec.https != .off && domains.insert(route.domain).inserted {
             certificates.append(
                 Certificate(
@@ -102,7 +102,7 @@ private struct RenewCerts: ParsableCommand {
         let renewing = Set(current.filter { $0.isRenewing == true }.map(\.node) + nodes)
         let hint = "a node that is down renews when it returns; run `hops certs status`"
         try cluster.poll("the new certificates", timeout: max(platform.timeout, .seconds(60)), hint: hint) {
-            current = try cluster.call(SecurityAPI.certificates, timeout: platform.timeout).items
+            current = try platform.call(SecurityAPI.certificates).items
                 .filter { nodes.isEmpty || renewing.contains($0.node) }
             return !current.contains { $0.isRenewing == true }
         }

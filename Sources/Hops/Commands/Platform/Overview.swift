@@ -21,8 +21,8 @@ struct Overview: Encodable, Sendable {
     init(failure: any Error) { error = Secrets.masked(HopsError(wrapping: failure).message) }
 
     init(of platform: Platform) throws {
-        let (cluster, namespace) = (try platform.requireCluster(), try platform.namespace())
-        let all = try cluster.call(AppAPI.list, timeout: platform.timeout).items.filter { $0.namespace == namespace }
+        let namespace = try platform.namespace()
+        let all = try platform.call(AppAPI.list).items.filter { $0.namespace == namespace }
         let alerts = try platform.hivemindAlerts().filter { $0.namespace ?? namespace == namespace }
         (apps, openAlerts) = (all.count, alerts.count)
         unhealthyApps = all.compactMap { app in
@@ -56,15 +56,15 @@ public struct HivemindAlert: Sendable {
 extension Platform {
     /// Hivemind hides the alerts of nodes from a namespace's token, so this adds one for each node that is down.
     public func hivemindAlerts() throws -> [HivemindAlert] {
-        let (cluster, isLimited) = (try requireCluster(), try identity().namespace != nil)
-        let alerts = try cluster.call(AlertAPI.list, timeout: timeout).items.map {
+        let isLimited = try identity().namespace != nil
+        let alerts = try call(AlertAPI.list).items.map {
             HivemindAlert(
                 rule: $0.rule, kind: $0.kind, name: $0.name, message: $0.message, namespace: $0.namespace,
                 since: $0.since.description, isSilenced: $0.silencedUntil != nil)
         }
         guard isLimited else { return alerts }
         return try alerts
-            + cluster.call(NodeAPI.list, timeout: timeout).items.filter { $0.state == "down" }.map {
+            + call(NodeAPI.list).items.filter { $0.state == "down" }.map {
                 HivemindAlert(rule: "node_down", kind: "node", name: $0.name, message: "node `\($0.name)` is down")
             }
     }

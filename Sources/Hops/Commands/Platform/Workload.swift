@@ -30,17 +30,16 @@ extension Platform {
     /// The specs of the services of each app and job in the namespace. The key of a job is its ID.
     public func specs() throws -> [String: [ServiceSpec]] {
         let namespace = try namespace()
-        let jobs = try requireCluster().call(JobAPI.list, timeout: timeout).items.filter { $0.namespace == namespace }
+        let jobs = try call(JobAPI.list).items.filter { $0.namespace == namespace }
         let pairs = try services().map { ($0.app, [$0.spec]) } + jobs.map { ($0.id, [$0.spec.service]) }
         return Dictionary(pairs, uniquingKeysWith: +)
     }
 
     /// Finds an app, `APP/SERVICE`, a service, a model deployment, a job, or a pod by its name or ID.
     public func workload(_ text: String) throws -> Workload {
-        let cluster = try requireCluster()
         let (services, namespace) = (try services(), try namespace())
         // A running task comes before the ended ones of the same name.
-        let tasks = try cluster.call(TaskAPI.list, query: [("all", "true")], timeout: timeout).items
+        let tasks = try call(TaskAPI.list, query: [("all", "true")]).items
             .filter { $0.namespace == namespace }.sorted { $0.createdAt > $1.createdAt }
         func only(_ matches: [Workload]) throws -> Workload? {
             guard matches.count > 1 else { return matches.first }
@@ -66,7 +65,7 @@ extension Platform {
             let byID = tasks.filter { name.utf8.count >= 6 && $0.id.raw.hasBytePrefix(name) }
             if let found = try only(byID.map(\.workload)) { return found }
         }
-        let jobs = try cluster.call(JobAPI.list, timeout: timeout).items.filter {
+        let jobs = try call(JobAPI.list).items.filter {
             $0.namespace == namespace && [$0.name, $0.id].contains(Workload.bareName(text))
         }
         if let job = jobs.max(by: { $0.createdAt < $1.createdAt }) { return Workload(app: job.id) }

@@ -41,7 +41,7 @@ public final class Airflow {
         do {
             return try item(send("POST", path(id) + "/dagRuns", body: body), DAGRun.init)
         } catch var error as HopsError {
-            if [.timedOut, .unreachable].contains(error.code) {
+            if error.isTransient {
                 error.hint = "the run may exist; check `hops airflow status` before you try again"
             } else if error.code == .conflict, let runID {
                 error = HopsError(.conflict, "DAG `\(id)` already has a run `\(runID)`", hint: "use another --run-id")

@@ -61,9 +61,7 @@ public struct Consul: ServiceCatalog {
 
     public func instances(of service: String) throws -> [ServiceInstance] {
         try requireName(service, of: "service")
-        guard let entries = try http.json("GET", "/v1/health/service/" + ServiceHTTP.segment(service)).list else {
-            throw http.unexpected()
-        }
+        let entries = try http.list("/v1/health/service/" + ServiceHTTP.segment(service))
         guard !entries.isEmpty else {
             throw HopsError(
                 .notFound, "\(http.address.subject) has no service `\(service)`, or the token may not read it",

@@ -28,7 +28,7 @@ public struct HivemindCatalog: ServiceCatalog, ImageCatalog {
                 .notFound, "no service `\(name)` in namespace `\(try platform.namespace())`",
                 hint: HopsError.hint(for: name, among: all.map(\.catalogName)))
         }
-        let tasks = try platform.requireCluster().call(TaskAPI.list, timeout: platform.timeout).items
+        let tasks = try platform.call(TaskAPI.list).items
         return services.flatMap { service in
             tasks.filter { ($0.namespace, $0.app, $0.service) == (service.namespace, service.app, service.name) }
                 .map { task in
@@ -66,8 +66,7 @@ public struct HivemindCatalog: ServiceCatalog, ImageCatalog {
     /// A task's identity can list only images that its namespace owns, so those of its services are added.
     private func references() throws -> [(repository: String, tag: String?)] {
         let namespace = try platform.namespace()
-        let stored = try platform.requireCluster()
-            .call(ImageAPI.list, query: [("all", "true")], timeout: platform.timeout).items
+        let stored = try platform.call(ImageAPI.list, query: [("all", "true")]).items
             .filter { $0.namespace ?? namespace == namespace }.map { Self.split($0.name) }
         let used = try platform.services().map { Self.split($0.image) }.map { image in
             let known = stored.first { $0.repository.hasByteSuffix("/" + image.repository) && $0.tag == image.tag }

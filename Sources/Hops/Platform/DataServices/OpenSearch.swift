@@ -61,9 +61,7 @@ public struct OpenSearch: Sendable {
     public func indices(matching pattern: String?) throws -> [SearchIndex] {
         if let pattern { try requireName(pattern, of: "index") }
         let path = "/_cat/indices" + (pattern.map { "/" + ServiceHTTP.segment($0) } ?? "")
-        guard let rows = try http.json("GET", path, query: [("format", "json"), ("bytes", "b")]).list else {
-            throw http.unexpected()
-        }
+        let rows = try http.list(path, query: [("format", "json"), ("bytes", "b")])
         return try rows.map { row in
             guard let name = row["index"]?.text else { throw http.unexpected() }
             return SearchIndex(

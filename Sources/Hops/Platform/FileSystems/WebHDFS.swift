@@ -81,7 +81,7 @@ public final class WebHDFS: FileSystem {
                 throw HopsError(
                     .unreachable, "\(http.address.subject) is a standby name node",
                     hint: "list all name nodes, as in HOPS_HDFS_URL=namenode1:9870,namenode2:9870")
-            } catch let error as HopsError where [.unreachable, .timedOut].contains(error.code) {
+            } catch let error as HopsError where error.isTransient {
                 failures.append(error)
                 nameNodes.append(nameNodes.removeFirst())
             }

@@ -74,9 +74,9 @@ public struct ServerStatus: Encodable, Sendable {
         let engines = try connection.rows("SHOW ENGINES")
         let hasNDB = engines.contains { $0.text(0)?.lowercased() == "ndbcluster" && $0.text(1) != "NO" }
         let running: [[String?]]
-        do { running = try connection.rows("SELECT node_id, status, uptime FROM ndbinfo.nodes") } catch let error
-            as HopsError where error.code != .timedOut && error.code != .unreachable
-        {
+        do {
+            running = try connection.rows("SELECT node_id, status, uptime FROM ndbinfo.nodes")
+        } catch let error as HopsError where !error.isTransient {
             if hasNDB, error.code == .invalid { health = "degraded" }
             return missing.append(
                 hasNDB ? "data nodes: \(error.message)" : Self.withoutNDB)
@@ -106,9 +106,7 @@ public struct ServerStatus: Encodable, Sendable {
     private mutating func optionalRows(_ subject: String, _ connection: MySQLConnection, _ query: String) throws
         -> [[String?]]?
     {
-        do { return try connection.rows(query) } catch let error as HopsError
-            where error.code != .timedOut && error.code != .unreachable
-        {
+        do { return try connection.rows(query) } catch let error as HopsError where !error.isTransient {
             missing.append("\(subject): \(error.message)")
             return nil
         }

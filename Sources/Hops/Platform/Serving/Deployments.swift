@@ -36,7 +36,7 @@ public struct Deployments {
     public let client: any StoreClient
     private let settings: Settings
     private let project: String
-    private var host: String? { if case .host(let host) = settings.location { host } else { nil } }
+    private var host: String? { settings.host }
 
     public init(_ global: GlobalOptions) throws {
         (client, settings) = (try global.client(), try global.settings())

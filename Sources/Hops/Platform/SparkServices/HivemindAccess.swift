@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
-internal import APIModel
+public import APIModel
 internal import HopsCluster
 internal import HopsModel
 internal import HopsTerminal
@@ -8,9 +8,9 @@ internal import Model
 
 extension Platform {
     /// The running tasks of the namespace.
-    func tasks() throws -> [TaskView] {
+    public func tasks() throws -> [TaskView] {
         let namespace = try namespace()
-        return try requireCluster().call(TaskAPI.list, timeout: timeout).items
+        return try call(TaskAPI.list).items
             .filter { $0.namespace == namespace && $0.state == "running" }
     }
 }

@@ -62,9 +62,7 @@ public struct SparkHistory {
 
     /// The most recent applications.
     public func applications(limit: Int) throws -> [Application] {
-        guard let items = try http.json("GET", "/api/v1/applications", query: [("limit", "\(limit)")]).list else {
-            throw http.unexpected()
-        }
+        let items = try http.list("/api/v1/applications", query: [("limit", "\(limit)")])
         return try items.prefix(limit).map(application)
     }
 
@@ -80,7 +78,7 @@ public struct SparkHistory {
         }
         let application = try application(http.json(of: response))
         path += (application.attempt.map { "/" + ServiceHTTP.segment($0) } ?? "") + "/stages"
-        guard let items = try http.json("GET", path).list else { throw http.unexpected() }
+        let items = try http.list(path)
         var stages = items.map(Self.stage).filter { $0.status != "SKIPPED" }
             .sorted { ($1.durationMilliseconds, $0.id) < ($0.durationMilliseconds, $1.id) }
         for (index, stage) in stages.prefix(Self.examinedStages).enumerated() where stage.tasks > 1 {

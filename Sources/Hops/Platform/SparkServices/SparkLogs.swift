@@ -148,7 +148,7 @@ public struct SparkLogs {
         // The logs of a master outside Hivemind do not depend on Hivemind's health.
         guard let cluster = platform.cluster, (try? platform.services()) != nil else { return false }
         let namespace = try platform.namespace()
-        let jobs = try cluster.call(JobAPI.list, query: [("name", SubmitJob.name)], timeout: platform.timeout).items
+        let jobs = try platform.call(JobAPI.list, query: [("name", SubmitJob.name)]).items
             .filter { $0.namespace == namespace && $0.startedAt != nil }.sorted { $0.createdAt > $1.createdAt }
         let drivers = try platform.services().filter { $0.spec.labels[ServiceKind.label] == "spark-driver" }
         let targets = drivers.map { "\($0.app)/\($0.name)" } + jobs.prefix(100).map(\.id)

@@ -117,7 +117,7 @@ public struct SubmitJob: Encodable {
                 }
                 (state, exitCode, answered) = (view.state.rawValue, view.exitCode, .now)
                 guard !view.state.isEnded else { return reason = view.state == .completed ? nil : view.reason?.message }
-            } catch let error as HopsError where [.unreachable, .timedOut].contains(error.code) {
+            } catch let error as HopsError where error.isTransient {
                 // The daemon may be restarting.
                 guard .now < answered + .seconds(60) else {
                     throw HopsError(

@@ -152,7 +152,7 @@ struct RunOptions: ParsableArguments {
                 let next = try airflow.run(run.id, of: dag)
                 if next.state != run.state { try output.remark("Run \(run.id): \(next.state)") }
                 (run, failures) = (next, 0)
-            } catch let error as HopsError where [.unreachable, .timedOut].contains(error.code) && failures < 3 {
+            } catch let error as HopsError where error.isTransient && failures < 3 {
                 // A run outlives a restart of the API server.
                 failures += 1
             }

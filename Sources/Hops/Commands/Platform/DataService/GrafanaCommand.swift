@@ -25,7 +25,7 @@ struct GrafanaDashboards: ParsableCommand {
             let search: ServiceHTTP.Query = [
                 ("type", "dash-db"), ("query", query), ("limit", "1000"), ("page", "\(page)"),
             ]
-            guard let items = try http.json("GET", "/api/search", query: search).list else { throw http.unexpected() }
+            let items = try http.list("/api/search", query: search)
             found += items
             return items.count < 1000 ? nil : page + 1
         }
@@ -41,7 +41,7 @@ struct GrafanaDataSources: ParsableCommand {
 
     func run() throws {
         let http = try ServiceHTTP(Platform(global, service).require(.grafana))
-        guard let items = try http.json("GET", "/api/datasources").list else { throw http.unexpected() }
+        let items = try http.list("/api/datasources")
         try show(items, ["uid": "uid", "name": "name", "type": "type", "url": "url"], on: global.output)
     }
 }

@@ -23,7 +23,7 @@ struct HDFSShowStatus: ParsableCommand {
         guard let address = try Platform(global, service).find(.hdfs) else { return try showStore() }
         let (status, output) = (try HDFSStatus(address), global.output)
         if output.isJSON {
-            try output.json(Value(encoding: status).adding("source", .text("hdfs")))
+            try output.json(status, source: "hdfs")
         } else {
             let counts = [
                 ("Live data nodes", status.liveDataNodes), ("Dead data nodes", status.deadDataNodes),
@@ -52,7 +52,7 @@ struct HDFSShowStatus: ParsableCommand {
     private func showStore() throws {
         Platform.fallback(from: .hdfs, to: "the store's files")
         let status = try storeClient(global, service).call(StorageOperations.status, Empty())
-        if global.json { return try global.output.json(Value(encoding: status).adding("source", .text("store"))) }
+        if global.json { return try global.output.json(status, source: "store") }
         try global.output.details([
             ("Capacity", status.capacity.sizeText), ("Used", status.used.sizeText),
             ("Remaining", status.remaining.sizeText), ("Files", "\(status.files)"),

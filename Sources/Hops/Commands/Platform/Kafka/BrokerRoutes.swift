@@ -34,7 +34,7 @@ final class BrokerRoutes: Sendable {
 
     private func forward(to broker: BrokerAddress) throws -> ServiceAddress? {
         if let known = forwarded.withLock({ $0[broker] }) { return known }
-        guard let platform, let cluster = platform.cluster, let task = try task(named: broker.host, platform, cluster)
+        guard let platform, let cluster = platform.cluster, let task = try task(named: broker.host, platform)
         else { return nil }
         let address = bootstrap.sibling(host: broker.host, port: broker.port) {
             try cluster.forward(app: task.app, task: "\(task.id)", port: broker.port, localPort: $0)
@@ -46,10 +46,9 @@ final class BrokerRoutes: Sendable {
     }
 
     /// The task with this IP address or DNS name, such as `2.kafka`, `10-210-0-5.kafka` or `broker1`.
-    private func task(named host: String, _ platform: Platform, _ cluster: Cluster) throws -> TaskView? {
+    private func task(named host: String, _ platform: Platform) throws -> TaskView? {
         let namespace = try platform.namespace()
-        let tasks = try cluster.call(TaskAPI.list, timeout: platform.timeout).items
-            .filter { $0.namespace == namespace && $0.state == "running" }
+        let tasks = try platform.tasks()
         let labels = host.lowercased().splitBytes(at: ".")
         let addresses = [host, labels.first?.replacingBytes("-", with: ".")]
         if let task = tasks.first(where: { $0.address.map { addresses.contains("\($0)") } == true }) { return task }

@@ -138,9 +138,7 @@ struct KafkaLag: ParsableCommand {
 private func finish(
     _ report: some Encodable, missing: [String], failure: HopsError?, to output: Output, print: () throws -> Void
 ) throws {
-    if output.isJSON { try output.json(Value(encoding: report).adding("source", .text("kafka"))) } else { try print() }
+    if output.isJSON { try output.json(report, source: "kafka") } else { try print() }
     if let failure { throw failure }
     for gap in missing { Output.warn("missing \(gap)") }
 }
-
-private func cell(_ number: (some BinaryInteger)?) -> String { number.map { "\($0)" } ?? "-" }

@@ -42,7 +42,7 @@ private func connect<Reply>(
     let routes = BrokerRoutes(address, platform: platform)
     if address.isForwarded { settings.route = routes.route }
     do { return try body(KafkaClient(settings)) } catch let error as HopsError {
-        if [.unreachable, .timedOut].contains(error.code), let cause = routes.forwardingFailure() { throw cause }
+        if error.isTransient, let cause = routes.forwardingFailure() { throw cause }
         throw HopsError(error.code, address.redacted(error.message), hint: error.hint)
     }
 }

@@ -143,8 +143,7 @@ struct Usage: ParsableArguments {
         }
         var series = try platform.history(resource.metric, target: workload?.target, over: window)
         // A pod that has just started has no history yet.
-        let live = try platform.requireCluster().call(
-            TaskAPI.stats, query: [("app", workload?.app)], timeout: platform.timeout)
+        let live = try platform.call(TaskAPI.stats, query: [("app", workload?.app)])
         for task in live.items
         where workload?.task ?? task.task.raw == task.task.raw && workload?.service ?? task.service == task.service {
             let point = (Double(window.end), resource == .cpu ? task.cpuPercent : Double(task.memoryBytes))

@@ -79,7 +79,7 @@ struct RonDBStatus: ParsableCommand {
         let output = global.output
         let client = try global.client().waiting(atMost: service.limit.timeout == nil ? nil : service.duration())
         let status = try client.call(OnlineTableOperations.status, Empty())
-        if output.isJSON { return try output.json(Value(encoding: status).adding("source", .text("store"))) }
+        if output.isJSON { return try output.json(status, source: "store") }
         try output.details([("Online store", status.engine), ("Project", status.project)])
         try output.line("")
         try output.list(status.tables, ["TABLE", "ROWS", "EXPIRED", "TTL", "NEWEST EVENT"]) {

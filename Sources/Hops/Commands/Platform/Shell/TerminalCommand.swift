@@ -85,7 +85,7 @@ public struct TerminalCommand: ParsableCommand {
         let (wanted, namespace) = (
             identity == .viewer ? [ClusterStore.readSecret] : ofServices, try platform.namespace()
         )
-        return try platform.requireCluster().call(SecretAPI.list, timeout: platform.timeout).items
+        return try platform.call(SecretAPI.list).items
             .filter { $0.namespace == namespace && wanted.contains($0.name) }.map(\.name)
     }
 

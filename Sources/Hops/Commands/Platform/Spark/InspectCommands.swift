@@ -17,7 +17,7 @@ struct SparkStatus: ParsableCommand {
         master.applications.removeAll { !all && !$0.isActive }
         master.drivers.removeAll { !all && !$0.isActive }
         let output = global.output
-        if output.isJSON { return try output.json(Value(encoding: master).adding("source", .text("spark"))) }
+        if output.isJSON { return try output.json(master, source: "spark") }
         func size(_ mebibytes: Int64) -> String { byteSize(Double(mebibytes) * 1_048_576) }
         try output.details([("Master", master.url), ("Status", master.status)])
         try output.line("\nWorkers:")
@@ -100,7 +100,7 @@ struct SparkHistoryCommand: ParsableCommand {
     private func show(_ report: SparkHistory.Report) throws {
         let (output, application) = (global.output, report.application)
         if output.isJSON {
-            return try output.json(Value(encoding: report).adding("source", .text(ServiceKind.sparkHistory.rawValue)))
+            return try output.json(report, source: ServiceKind.sparkHistory.rawValue)
         }
         try output.details([
             ("Application", application.id), ("Name", application.name), ("State", state(application)),

@@ -77,6 +77,6 @@ struct SparkDelete: ParsableCommand {
 
 /// The cluster that runs the store, or else the one that the `hivemind` command uses.
 private func findCluster(_ global: GlobalOptions) throws -> (cluster: Cluster, runsStore: Bool) {
-    guard case .host(let host) = try global.settings().location else { return (try Cluster(), false) }
+    guard let host = try global.settings().host else { return (try Cluster(), false) }
     return (try Cluster(host: host), true)
 }

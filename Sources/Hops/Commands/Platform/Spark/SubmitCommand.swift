@@ -92,7 +92,7 @@ struct SparkSubmit: ParsableCommand {
                 try writer.flush()
             }
         }
-        if global.json { try global.output.json(Value(encoding: job).adding("source", .text("hivemind"))) }
+        if global.json { try global.output.json(job, source: "hivemind") }
         if noWait { return try global.output.remark(id) }
         guard !job.hasCompleted else { return }
         let hint = job.application.map { "run `hops spark logs \($0)` for the executors' logs" }

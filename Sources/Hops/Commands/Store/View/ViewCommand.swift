@@ -98,9 +98,7 @@ struct ViewCreate: ParsableCommand {
         (request.version, request.description) = (version, description)
         (request.joins, request.transformations) = (joins.join, transform)
         (request.features, request.labels) = (features, labels)
-        (request.windows, request.requestValues) = (
-            window.nonEmpty, requestValues.nonEmpty
-        )
+        (request.windows, request.requestValues) = (window.nonEmpty, requestValues.nonEmpty)
         let view = try global.client().call(ViewOperations.create, request)
         view.warnings?.forEach(Output.warn)
         try global.output.done(view, "Created feature view \(view.reference)")
