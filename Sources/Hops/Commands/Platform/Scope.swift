@@ -24,6 +24,19 @@ public struct ClusterOptions: ParsableArguments, Sendable {
     }
 }
 
+/// The options of a verb that talks to one data service.
+struct DataServiceOptions: ParsableArguments {
+    @Option(help: "Address of the service (default: find it; see `hops config services`).") var url: String?
+    @OptionGroup var limit: TimeoutOption
+    @OptionGroup var global: GlobalOptions
+
+    var output: Output { global.output }
+
+    func platform() throws -> Platform { try Platform(global, url: url, timeout: limit.duration()) }
+
+    func require(_ kind: ServiceKind) throws -> ServiceAddress { try platform().require(kind) }
+}
+
 public struct SecretsOption: ParsableArguments {
     @Flag(help: "Do not mask secrets. It needs a token that may use secrets.") var showSecrets = false
 

@@ -15,12 +15,11 @@ public struct AirflowCommand: ParsableCommand {
 
 struct AirflowDAGs: ParsableCommand {
     static let configuration = CommandConfiguration(commandName: "dags", abstract: "[internal] List DAGs.")
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        let dags = try Airflow(Platform(global, service).require(.airflow)).dags()
-        try global.output.list(dags, ["DAG", "PAUSED", "SCHEDULE", "NEXT RUN", "OWNERS", "TAGS"]) {
+        let dags = try Airflow(service.require(.airflow)).dags()
+        try service.output.list(dags, ["DAG", "PAUSED", "SCHEDULE", "NEXT RUN", "OWNERS", "TAGS"]) {
             [
                 $0.id, $0.paused ? "yes" : "no", cell($0.schedule), cell($0.nextRun?.inSeconds),
                 $0.owners.joined(separator: ","), $0.tags.joined(separator: ","),
@@ -37,8 +36,7 @@ struct AirflowTrigger: ParsableCommand {
     @Option(help: .init("ID for the run (default: Airflow chooses one).", valueName: "id")) var runId: String?
     @Flag(help: "Unpause the DAG if it is paused. Its schedule then starts, too.") var unpause = false
     @OptionGroup var options: RunOptions
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
         guard let conf = try? Value(json: conf ?? "{}"), conf.members != nil else {
@@ -46,7 +44,7 @@ struct AirflowTrigger: ParsableCommand {
         }
         guard runId != "" else { throw HopsError(.invalid, "--run-id must not be empty") }
         _ = try options.waitSeconds()
-        let (airflow, output) = (try Airflow(Platform(global, service).require(.airflow)), global.output)
+        let (airflow, output) = (try Airflow(service.require(.airflow)), service.output)
         let isPaused = try airflow.dag(dag).paused
         if isPaused, !unpause, options.wait { throw pausedError(dag, hint: "add --unpause, or leave out --wait") }
         // The run comes first, so that a rejected one leaves the DAG paused.
@@ -73,8 +71,7 @@ struct AirflowStatus: ParsableCommand {
     @Option(help: .init("Show only this run.", valueName: "id")) var runId: String?
     @Option(help: .init("Number of runs.", valueName: "n")) var limit = 10
     @OptionGroup var options: RunOptions
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     private struct Report: Encodable {
         var dag: String
@@ -88,7 +85,7 @@ struct AirflowStatus: ParsableCommand {
     func run() throws {
         guard limit > 0 else { throw HopsError(.invalid, "--limit must be 1 or more") }
         _ = try options.waitSeconds()
-        let (airflow, output) = (try Airflow(Platform(global, service).require(.airflow)), global.output)
+        let (airflow, output) = (try Airflow(service.require(.airflow)), service.output)
         let isPaused = try airflow.dag(dag).paused
         var runs = try runId.map { [try airflow.run($0, of: dag)] } ?? airflow.runs(of: dag, limit: limit)
         if options.wait {
@@ -104,7 +101,7 @@ struct AirflowStatus: ParsableCommand {
     }
 
     private func show(_ report: Report) throws {
-        let output = global.output
+        let output = service.output
         try output.details([("DAG", dag), ("Paused", report.paused ? "yes" : "no"), ("State", report.state)])
         try output.line("")
         try output.list(report.runs, ["RUN", "STATE", "TYPE", "STARTED", "ENDED"]) {

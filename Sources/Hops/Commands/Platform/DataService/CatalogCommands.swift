@@ -15,12 +15,11 @@ public struct ConsulCommand: ParsableCommand {
 struct ConsulServices: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "services", abstract: "[internal] List registered services.")
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        let (catalog, source) = try serviceCatalog(Platform(global, service))
-        try global.output.list(catalog.services(), source: source, ["NAME", "TAGS"]) {
+        let (catalog, source) = try serviceCatalog(service.platform())
+        try service.output.list(catalog.services(), source: source, ["NAME", "TAGS"]) {
             [$0.name, $0.tags.joined(separator: ",")]
         }
     }
@@ -30,20 +29,19 @@ struct ConsulHealth: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "health", abstract: "[internal] Show the health checks of a service.")
     @Argument(help: .init("Name of the service.", valueName: "service")) var name: String
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        let (catalog, source) = try serviceCatalog(Platform(global, service))
+        let (catalog, source) = try serviceCatalog(service.platform())
         let instances = try catalog.instances(of: name)
-        if global.json { return try global.output.list(instances, source: source, []) { _ in [] } }
+        if service.global.json { return try service.output.list(instances, source: source, []) { _ in [] } }
         let rows = instances.flatMap { instance -> [[String]] in
             let checks = instance.checks.map { [$0.name, $0.status, String($0.output.prefix(200))] }
             return (checks.isEmpty ? [["-", instance.status, ""]] : checks).map {
                 [instance.id, instance.node, cell(instance.address)] + $0
             }
         }
-        try global.output.table(["INSTANCE", "NODE", "ADDRESS", "CHECK", "STATUS", "OUTPUT"], rows)
+        try service.output.table(["INSTANCE", "NODE", "ADDRESS", "CHECK", "STATUS", "OUTPUT"], rows)
     }
 }
 
@@ -57,12 +55,11 @@ public struct ImageRegistryCommand: ParsableCommand {
 
 struct RegistryImages: ParsableCommand {
     static let configuration = CommandConfiguration(commandName: "images", abstract: "[internal] List images.")
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        let (catalog, source) = try imageCatalog(Platform(global, service))
-        try show(catalog.images(), as: "name", source: source, on: global.output)
+        let (catalog, source) = try imageCatalog(service.platform())
+        try show(catalog.images(), as: "name", source: source, on: service.output)
     }
 }
 
@@ -70,12 +67,11 @@ struct RegistryTags: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "tags", abstract: "[internal] List the tags of an image.")
     @Argument(help: "Name of the image, such as team/app.") var image: String
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        let (catalog, source) = try imageCatalog(Platform(global, service))
-        try show(catalog.tags(of: image), as: "tag", source: source, on: global.output)
+        let (catalog, source) = try imageCatalog(service.platform())
+        try show(catalog.tags(of: image), as: "tag", source: source, on: service.output)
     }
 }
 

@@ -14,12 +14,11 @@ public struct FlightCommand: ParsableCommand {
 struct FlightList: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list", abstract: "[internal] List the datasets that the server offers.")
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        let flights = try ArrowFlight(Platform(global, service).require(.arrowFlight)).flights()
-        try global.output.list(flights, ["NAME", "ROWS", "SIZE", "ENDPOINTS"]) {
+        let flights = try ArrowFlight(service.require(.arrowFlight)).flights()
+        try service.output.list(flights, ["NAME", "ROWS", "SIZE", "ENDPOINTS"]) {
             [$0.name, cell($0.rows), cell($0.bytes?.sizeText), cell($0.endpoints)]
         }
     }
@@ -28,11 +27,10 @@ struct FlightList: ParsableCommand {
 struct FlightActions: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "actions", abstract: "[internal] List the actions that the server offers.")
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        let actions = try ArrowFlight(Platform(global, service).require(.arrowFlight)).actions()
-        try global.output.list(actions, ["NAME", "DESCRIPTION"]) { [$0.name, $0.description] }
+        let actions = try ArrowFlight(service.require(.arrowFlight)).actions()
+        try service.output.list(actions, ["NAME", "DESCRIPTION"]) { [$0.name, $0.description] }
     }
 }

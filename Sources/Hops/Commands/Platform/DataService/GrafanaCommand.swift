@@ -15,11 +15,10 @@ public struct GrafanaCommand: ParsableCommand {
 struct GrafanaDashboards: ParsableCommand {
     static let configuration = CommandConfiguration(commandName: "dashboards", abstract: "[internal] List dashboards.")
     @Argument(help: "Part of the title (default: all).") var query: String?
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        let http = try ServiceHTTP(Platform(global, service).require(.grafana))
+        let http = try ServiceHTTP(service.require(.grafana))
         var found: [Value] = []
         try http.paging(from: 1) { page in
             let search: ServiceHTTP.Query = [
@@ -29,20 +28,19 @@ struct GrafanaDashboards: ParsableCommand {
             found += items
             return items.count < 1000 ? nil : page + 1
         }
-        try show(found, ["uid": "uid", "title": "title", "folder": "folderTitle", "path": "url"], on: global.output)
+        try show(found, ["uid": "uid", "title": "title", "folder": "folderTitle", "path": "url"], on: service.output)
     }
 }
 
 struct GrafanaDataSources: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "datasources", abstract: "[internal] List data sources.")
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        let http = try ServiceHTTP(Platform(global, service).require(.grafana))
+        let http = try ServiceHTTP(service.require(.grafana))
         let items = try http.list("/api/datasources")
-        try show(items, ["uid": "uid", "name": "name", "type": "type", "url": "url"], on: global.output)
+        try show(items, ["uid": "uid", "name": "name", "type": "type", "url": "url"], on: service.output)
     }
 }
 

@@ -16,12 +16,11 @@ public struct HDFSCommand: ParsableCommand {
 struct HDFSShowStatus: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status", abstract: "[internal] Show the name nodes, the capacity and the data nodes.")
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        guard let address = try Platform(global, service).find(.hdfs) else { return try showStore() }
-        let (status, output) = (try HDFSStatus(address), global.output)
+        guard let address = try service.platform().find(.hdfs) else { return try showStore() }
+        let (status, output) = (try HDFSStatus(address), service.output)
         if output.isJSON {
             try output.json(status, source: "hdfs")
         } else {
@@ -51,9 +50,9 @@ struct HDFSShowStatus: ParsableCommand {
 
     private func showStore() throws {
         Platform.fallback(from: .hdfs, to: "the store's files")
-        let status = try storeClient(global, service).call(StorageOperations.status, Empty())
-        if global.json { return try global.output.json(status, source: "store") }
-        try global.output.details([
+        let status = try storeClient(service).call(StorageOperations.status, Empty())
+        if service.global.json { return try service.output.json(status, source: "store") }
+        try service.output.details([
             ("Capacity", status.capacity.sizeText), ("Used", status.used.sizeText),
             ("Remaining", status.remaining.sizeText), ("Files", "\(status.files)"),
         ])
@@ -63,18 +62,17 @@ struct HDFSShowStatus: ParsableCommand {
 struct HDFSList: ParsableCommand {
     static let configuration = CommandConfiguration(commandName: "ls", abstract: "[internal] List a directory.")
     @Argument(help: "Directory or file (default: /).") var path: String?
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
         let path = try TreePath(parsing: path ?? "/")
-        let (files, source) = try fileSystem(global, service)
+        let (files, source) = try fileSystem(service)
         let isHDFS = files is WebHDFS
         func cells(_ entry: FileEntry) -> [String] {
             let hdfs = [entry.modeText, cell(entry.replication), cell(entry.owner), cell(entry.group)]
             return (isHDFS ? hdfs : [entry.type]) + [entry.size.sizeText, cell(entry.modified?.inSeconds), entry.path]
         }
-        try global.output.stream(
+        try service.output.stream(
             (isHDFS ? ["PERMISSIONS", "REPLICAS", "OWNER", "GROUP"] : ["TYPE"]) + ["SIZE", "MODIFIED", "PATH"],
             cells: cells, json: { try Value(encoding: $0).adding("source", .text(source)) }
         ) { try files.list(path, each: $0) }
@@ -86,13 +84,12 @@ struct HDFSUsage: ParsableCommand {
         commandName: "du", abstract: "[internal] Show the disk usage of a directory.")
     @Argument(help: "Directory or file (default: /).") var path: String?
     @Flag(help: "Show each entry of the directory instead of the total.") var each = false
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
         let path = try TreePath(parsing: path ?? "/")
-        let (files, source) = try fileSystem(global, service)
-        try global.output.stream(
+        let (files, source) = try fileSystem(service)
+        try service.output.stream(
             ["SIZE", "ON DISK", "FILES", "DIRECTORIES", "PATH"],
             cells: { (usage: FileUsage) in
                 [
@@ -107,12 +104,12 @@ struct HDFSUsage: ParsableCommand {
     }
 }
 
-private func storeClient(_ global: GlobalOptions, _ service: ServiceOptions) throws -> any StoreClient {
-    try global.client().waiting(atMost: service.limit.timeout == nil ? nil : service.duration())
+private func storeClient(_ service: DataServiceOptions) throws -> any StoreClient {
+    try service.global.client().waiting(atMost: service.limit.timeout == nil ? nil : service.limit.duration())
 }
 
-private func fileSystem(_ global: GlobalOptions, _ service: ServiceOptions) throws -> (any FileSystem, source: String) {
-    if let address = try Platform(global, service).find(.hdfs) { return (try WebHDFS(address), "hdfs") }
+private func fileSystem(_ service: DataServiceOptions) throws -> (any FileSystem, source: String) {
+    if let address = try service.platform().find(.hdfs) { return (try WebHDFS(address), "hdfs") }
     Platform.fallback(from: .hdfs, to: "the store's files")
-    return (StoreFiles(try storeClient(global, service)), "store")
+    return (StoreFiles(try storeClient(service)), "store")
 }

@@ -13,12 +13,11 @@ public struct MetastoreCommand: ParsableCommand {
 
 struct MetastoreDatabases: ParsableCommand {
     static let configuration = CommandConfiguration(commandName: "databases", abstract: "[internal] List databases.")
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        let names = try Metastore(Platform(global, service).require(.metastore)).databases()
-        try global.output.list(names, ["NAME"]) { [$0] }
+        let names = try Metastore(service.require(.metastore)).databases()
+        try service.output.list(names, ["NAME"]) { [$0] }
     }
 }
 
@@ -26,12 +25,11 @@ struct MetastoreTables: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "tables", abstract: "[internal] List the tables of a database.")
     @Argument(help: "Name of the database.") var database: String
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        let names = try Metastore(Platform(global, service).require(.metastore)).tables(in: database)
-        try global.output.list(names, ["NAME"]) { [$0] }
+        let names = try Metastore(service.require(.metastore)).tables(in: database)
+        try service.output.list(names, ["NAME"]) { [$0] }
     }
 }
 
@@ -40,11 +38,10 @@ struct MetastoreDescribe: ParsableCommand {
         commandName: "describe", abstract: "[internal] Show the columns of a table.")
     @Argument(help: "Name of the database.") var database: String
     @Argument(help: "Name of the table.") var table: String
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        let columns = try Metastore(Platform(global, service).require(.metastore)).columns(of: table, in: database)
-        try global.output.list(columns, ["NAME", "TYPE", "COMMENT"]) { [$0.name, $0.type, cell($0.comment)] }
+        let columns = try Metastore(service.require(.metastore)).columns(of: table, in: database)
+        try service.output.list(columns, ["NAME", "TYPE", "COMMENT"]) { [$0.name, $0.type, cell($0.comment)] }
     }
 }

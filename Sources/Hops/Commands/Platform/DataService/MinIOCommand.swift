@@ -19,11 +19,10 @@ struct MinIOList: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "[internal] List the buckets, or the objects of one.")
     @Argument(help: "BUCKET or BUCKET/PREFIX (default: list the buckets).") var path: String?
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        let address = try Platform(global, service).require(.minio)
+        let address = try service.require(.minio)
         let (name, prefix) = (path ?? "").cut(at: "/")
         let (host, port) = try address.endpoint()
         let bucket = try Bucket(
@@ -36,8 +35,8 @@ struct MinIOList: ParsableCommand {
             certificates: address.caFile.map { try Files.text($0) },
             seconds: Int((address.timeout / .seconds(1)).rounded(.up)))
         do {
-            guard !name.isEmpty else { return try global.output.list(bucket.names(), ["BUCKET"]) { [$0] } }
-            try global.output.stream(["key", "bytes"]) { show in
+            guard !name.isEmpty else { return try service.output.list(bucket.names(), ["BUCKET"]) { [$0] } }
+            try service.output.stream(["key", "bytes"]) { show in
                 try bucket.list(prefix: prefix ?? "") { object in
                     try show([.text(object.key), Value(object.bytes)])
                     return true

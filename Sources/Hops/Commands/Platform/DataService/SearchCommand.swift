@@ -15,12 +15,11 @@ public struct SearchCommand: ParsableCommand {
 struct SearchIndices: ParsableCommand {
     static let configuration = CommandConfiguration(commandName: "indices", abstract: "[internal] List indices.")
     @Argument(help: "Name or pattern, such as 'logs-*' (default: all).") var pattern: String?
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        let indices = try OpenSearch(Platform(global, service).require(.opensearch)).indices(matching: pattern)
-        try global.output.list(indices, ["NAME", "HEALTH", "STATUS", "DOCUMENTS", "SIZE", "SHARDS", "REPLICAS"]) {
+        let indices = try OpenSearch(service.require(.opensearch)).indices(matching: pattern)
+        try service.output.list(indices, ["NAME", "HEALTH", "STATUS", "DOCUMENTS", "SIZE", "SHARDS", "REPLICAS"]) {
             [
                 $0.name, cell($0.health), cell($0.status), cell($0.documents), cell($0.size?.sizeText), cell($0.shards),
                 cell($0.replicas),
@@ -40,8 +39,7 @@ struct SearchQuery: ParsableCommand {
     @Argument(help: "Query string, or a JSON body. With `aggs`, the aggregations are printed.") var query: String
     @Option(help: .init("Number of hits, or `all` (default: the body's `size`, else 10).", valueName: "n"))
     var limit: String?
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
         let request = try SearchRequest(index: index, query: query)
@@ -57,10 +55,10 @@ struct SearchQuery: ParsableCommand {
                 .invalid, "a query with `aggs` prints no hits",
                 hint: "leave out --limit and `size`, or leave out `aggs`")
         }
-        let search = try OpenSearch(Platform(global, service).require(.opensearch))
-        if request.hasAggregations { return try global.output.json(search.aggregations(request)) }
+        let search = try OpenSearch(service.require(.opensearch))
+        if request.hasAggregations { return try service.output.json(search.aggregations(request)) }
         var (shown, total) = (Int64(0), Int64?.none)
-        try global.output.stream(["INDEX", "ID", "SCORE", "DOCUMENT"], cells: Self.cells, json: { $0 }) { show in
+        try service.output.stream(["INDEX", "ID", "SCORE", "DOCUMENT"], cells: Self.cells, json: { $0 }) { show in
             total = try search.search(request, limit: wanted ?? 10) { hit in
                 try show(hit)
                 shown += 1

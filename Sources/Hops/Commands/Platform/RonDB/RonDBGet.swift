@@ -14,8 +14,7 @@ struct RonDBGet: ParsableCommand {
     @Argument(help: "Name of the table.") var table: String
     @Option(help: .init("A column of the primary key and its value. Repeatable.", valueName: "key=value"))
     var entry: [String] = []
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
         let filters: [Value] = try entry.map { text in
@@ -26,12 +25,12 @@ struct RonDBGet: ParsableCommand {
             return ["column": .text(column), "value": value]
         }
         guard !filters.isEmpty else { throw HopsError(.invalid, "give --entry for each column of the primary key") }
-        var http = try ServiceHTTP(Platform(global, service).require(.rdrs))
+        var http = try ServiceHTTP(service.require(.rdrs))
         if let key = http.address.token { (http.headers["X-API-KEY"], http.headers["Authorization"]) = (key, nil) }
         let path = "/0.1.0/\(ServiceHTTP.segment(database))/\(ServiceHTTP.segment(table))/pk-read"
         let reply = try http.json("POST", path, body: ["filters": .list(filters)])
         guard let row = reply["data"], let columns = row.members else { throw http.unexpected() }
-        guard !global.json else { return try global.output.json(row) }
-        try global.output.table(columns.map(\.name), [columns.map(\.value.cellText)])
+        guard !service.global.json else { return try service.output.json(row) }
+        try service.output.table(columns.map(\.name), [columns.map(\.value.cellText)])
     }
 }

@@ -9,14 +9,13 @@ struct SparkStatus: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status", abstract: "[internal] Show the workers and the running applications.")
     @Flag(help: "Also list finished applications.") var all = false
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
-        var master = try SparkMaster(at: Platform(global, service).require(.spark))
+        var master = try SparkMaster(at: service.require(.spark))
         master.applications.removeAll { !all && !$0.isActive }
         master.drivers.removeAll { !all && !$0.isActive }
-        let output = global.output
+        let output = service.output
         if output.isJSON { return try output.json(master, source: "spark") }
         func size(_ mebibytes: Int64) -> String { byteSize(Double(mebibytes) * 1_048_576) }
         try output.details([("Master", master.url), ("Status", master.status)])
@@ -50,20 +49,19 @@ struct SparkLogsCommand: ParsableCommand {
     @Flag(help: "Print only the driver's log.") var driver = false
     @Option(help: .init("Print only this executor's log; repeatable.", valueName: "id")) var executor: [String] = []
     @OptionGroup var secrets: SecretsOption
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
         guard tail ?? 0 >= 0 else { throw HopsError(.invalid, "--tail must not be negative") }
-        let platform = try Platform(global, service)
+        let platform = try service.platform()
         let (isShown, logs) = try (secrets.isShown(on: platform), SparkLogs(of: id, on: platform, tail: tail))
         func read(_ receive: SparkLogs.Receiver) throws {
             try logs.read(driver: driver || executor.isEmpty, executors: executor.isEmpty && !driver ? nil : executor) {
                 try receive($0, $1, isShown ? $2 : Secrets.masked($2))
             }
         }
-        guard global.json else { return try read { try global.output.line("\($0.printable) | \(printableLog($2))") } }
-        try global.output.stream(["process", "stream", "text"]) { row in
+        guard service.global.json else { return try read { try service.output.line("\($0.printable) | \(printableLog($2))") } }
+        try service.output.stream(["process", "stream", "text"]) { row in
             try read { try row([.text($0), .text($1), .text($2)]) }
         }
     }
@@ -75,20 +73,19 @@ struct SparkHistoryCommand: ParsableCommand {
         discussion: "--url is the address of the history server. With --app, the default --timeout is 20s.")
     @Option(help: .init("Show the stages of this application.", valueName: "id")) var app: String?
     @Option(help: .init("Maximum number of applications, or of stages in the table.", valueName: "n")) var limit = 20
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
         guard (1...100_000).contains(limit) else { throw HopsError(.invalid, "--limit must be between 1 and 100000") }
         guard app != "" else { throw HopsError(.invalid, "--app must not be empty") }
-        var address = try Platform(global, service).require(.sparkHistory)
+        var address = try service.require(.sparkHistory)
         // The server replays the whole event log for the first request about an application.
         if app != nil, service.limit.timeout == nil { address.timeout = .seconds(20) }
         let history = try SparkHistory(address)
         if let app { return try show(history.report(on: app)) }
         let found = try history.applications(limit: limit + 1)
         let head = ["ID", "NAME", "USER", "STATE", "STARTED", "DURATION"]
-        try global.output.list(Array(found.prefix(limit)), source: ServiceKind.sparkHistory.rawValue, head) {
+        try service.output.list(Array(found.prefix(limit)), source: ServiceKind.sparkHistory.rawValue, head) {
             [
                 $0.id, $0.name, $0.user, state($0), $0.started?.description ?? "-",
                 $0.durationMilliseconds.map(time) ?? "-",
@@ -98,7 +95,7 @@ struct SparkHistoryCommand: ParsableCommand {
     }
 
     private func show(_ report: SparkHistory.Report) throws {
-        let (output, application) = (global.output, report.application)
+        let (output, application) = (service.output, report.application)
         if output.isJSON {
             return try output.json(report, source: ServiceKind.sparkHistory.rawValue)
         }

@@ -30,8 +30,7 @@ struct SparkSubmit: ParsableCommand {
         String?
     @Option(help: "Image of the job (default: that of the master).") var image: String?
     @Flag(help: "Return once the Hivemind job has its files.") var noWait = false
-    @OptionGroup var service: ServiceOptions
-    @OptionGroup var global: GlobalOptions
+    @OptionGroup var service: DataServiceOptions
 
     func run() throws {
         guard master == nil || service.url == nil else { throw HopsError(.invalid, "give either --master or --url") }
@@ -44,7 +43,7 @@ struct SparkSubmit: ParsableCommand {
         let submission = try Submission(
             file: file, arguments: arguments, options: named + conf.flatMap { ["--conf", $0] },
             lists: ["--jars": jars, "--py-files": pyFiles, "--files": files])
-        let platform = try Platform(global, service)
+        let platform = try service.platform()
         let address = try master == nil ? platform.find(.spark) : nil
         let url = try master ?? address.map(masterURL) ?? masterOfJoins(platform)
         guard url != nil || image == nil else { throw Platform.notFound(.spark) }
@@ -55,12 +54,12 @@ struct SparkSubmit: ParsableCommand {
             throw HopsError(.invalid, "--no-wait needs a Hivemind job", hint: "run `hops spark setup`, or give --image")
         }
         if url == nil { Platform.fallback(from: .spark, to: "the output of spark-submit with its default master") }
-        let status = try submission.runLocally(master: url, keepsOutputFree: global.json)
+        let status = try submission.runLocally(master: url, keepsOutputFree: service.global.json)
         let summary: Value = [
             "state": .text(status == 0 ? "completed" : "failed"), "exitCode": Value(status),
             "source": .text("local"),
         ]
-        if global.json { try global.output.json(summary) }
+        if service.global.json { try service.output.json(summary) }
         if status != 0 { try fail(HopsError(.failed, "spark-submit exited with code \(status)"), code: Int(status)) }
     }
 
@@ -87,13 +86,13 @@ struct SparkSubmit: ParsableCommand {
         if !noWait {
             let (output, errors) = (FileWriter(1, name: "standard output"), FileWriter(2, name: "standard error"))
             try job.wait(on: platform) { line, isError in
-                let writer = isError || global.json ? errors : output
+                let writer = isError || service.global.json ? errors : output
                 try writer.write(printableLog(line) + "\n")
                 try writer.flush()
             }
         }
-        if global.json { try global.output.json(job, source: "hivemind") }
-        if noWait { return try global.output.remark(id) }
+        if service.global.json { try service.output.json(job, source: "hivemind") }
+        if noWait { return try service.output.remark(id) }
         guard !job.hasCompleted else { return }
         let hint = job.application.map { "run `hops spark logs \($0)` for the executors' logs" }
         let message = "job `\(id)` \(job.state == "failed" ? "failed" : "was \(job.state)")"

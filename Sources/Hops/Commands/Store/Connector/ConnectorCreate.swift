@@ -76,6 +76,7 @@ struct CreateS3: ParsableCommand {
 }
 
 struct DatabaseOptions: ParsableArguments {
+    @OptionGroup var common: CreateOptions
     @Option(
         name: [.long, .customLong("url")],
         help: .init("Such as jdbc:postgresql://HOST:PORT/DATABASE.", valueName: "url"))
@@ -89,9 +90,10 @@ struct DatabaseOptions: ParsableArguments {
     @Option(help: .init("Options: user, password, currentSchema, sslmode.", valueName: "name=value,..."))
     var arguments: [String] = []
     @OptionGroup var certificates: CertificateOption
+    @OptionGroup var global: GlobalOptions
 
     /// - Parameter dialect: nil if the connection string chooses it.
-    func send(_ dialect: DatabaseAddress.Dialect?, _ common: CreateOptions, _ global: GlobalOptions) throws {
+    func send(_ dialect: DatabaseAddress.Dialect?) throws {
         var text = connectionString
         if let dialect, let hostname, text == nil {
             text = "\(dialect.rawValue)://" + ServiceURL.address(host: hostname, port: port)
@@ -128,33 +130,27 @@ struct CreateJDBC: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "jdbc", abstract: "Create a connector from a jdbc:postgresql: or jdbc:mysql: connection string.",
         discussion: "It needs no Java. The default password is PGPASSWORD or MYSQL_PWD.")
-    @OptionGroup var common: CreateOptions
     @OptionGroup var database: DatabaseOptions
-    @OptionGroup var global: GlobalOptions
 
-    func run() throws { try database.send(nil, common, global) }
+    func run() throws { try database.send(nil) }
 }
 
 struct CreatePostgres: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "postgresql", abstract: "Create a connector to PostgreSQL.",
         discussion: "The default password is PGPASSWORD.", aliases: ["postgres"])
-    @OptionGroup var common: CreateOptions
     @OptionGroup var database: DatabaseOptions
-    @OptionGroup var global: GlobalOptions
 
-    func run() throws { try database.send(.postgresql, common, global) }
+    func run() throws { try database.send(.postgresql) }
 }
 
 struct CreateMySQL: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mysql", abstract: "Create a connector to MySQL or MariaDB.",
         discussion: "The default password is MYSQL_PWD.", aliases: ["mariadb"])
-    @OptionGroup var common: CreateOptions
     @OptionGroup var database: DatabaseOptions
-    @OptionGroup var global: GlobalOptions
 
-    func run() throws { try database.send(.mysql, common, global) }
+    func run() throws { try database.send(.mysql) }
 }
 
 struct CreateSnowflake: ParsableCommand {
