@@ -47,14 +47,3 @@ struct RootCommand: ParsableCommand {
         ])
     @OptionGroup var global: GlobalOptions
 }
-
-struct GroupCommand: ParsableCommand {
-    private static let verbs: [[any ParsableCommand.Type]] = [
-        groupVerbs,
-        externalGroupVerbs,
-        insightVerbs,
-        deriveVerbs,
-    ]
-    static let configuration = CommandConfiguration(
-        commandName: "fg", abstract: "Manage feature groups.", subcommands: verbs.flatMap { $0 })
-}

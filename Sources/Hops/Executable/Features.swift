@@ -46,16 +46,6 @@ func storeExtensions() -> StoreExtensions {
     return extensions
 }
 
-/// Health checks in a service's own protocol, for `hops status`. Other kinds get `standardProbe`.
-let serviceProbes: [ServiceKind: ServiceProbe] = [
-    .airflow: probeAirflow,
-    .consul: probeConsul,
-    .hdfs: probeHDFS,
-    .kafka: probeKafka,
-    .registry: probeRegistry,
-    .rondb: probeMySQL,
-]
-
 /// Chooses the client for a command.
 func makeClient(_ settings: Settings) throws -> any StoreClient {
     switch settings.location {

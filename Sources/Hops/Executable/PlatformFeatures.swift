@@ -10,7 +10,15 @@ internal import HopsStoreCommands
 internal import HopsTerminal
 
 extension AllFeatures: PlatformFeatures, GapCheck {
-    static var probes: [ServiceKind: ServiceProbe] { serviceProbes }
+    /// Health checks in a service's own protocol, for `hops status`. Other kinds get `standardProbe`.
+    static let probes: [ServiceKind: ServiceProbe] = [
+        .airflow: probeAirflow,
+        .consul: probeConsul,
+        .hdfs: probeHDFS,
+        .kafka: probeKafka,
+        .registry: probeRegistry,
+        .rondb: probeMySQL,
+    ]
     static var root: any ParsableCommand.Type { RootCommand.self }
     static var operations: [OperationInfo] {
         allHandlers.map(\.info) + StoreServer.ownOperations + [ServerOperations.records.info]

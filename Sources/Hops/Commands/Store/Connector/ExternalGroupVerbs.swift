@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-public import ArgumentParser
+internal import ArgumentParser
 internal import HopsConnectors
 internal import HopsFeatures
 internal import HopsModel
 internal import HopsTerminal
-
-/// The verbs of `hops fg` that this module implements.
-public let externalGroupVerbs: [any ParsableCommand.Type] = [
-    GroupCreateExternal.self, GroupMaterialize.self, GroupMaterializeOnline.self,
-]
 
 struct GroupCreateExternal: ParsableCommand {
     static let configuration = CommandConfiguration(

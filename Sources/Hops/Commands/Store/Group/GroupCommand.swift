@@ -4,11 +4,18 @@ internal import HopsFeatures
 internal import HopsModel
 internal import HopsTerminal
 
-/// The verbs of `hops fg` that this module implements.
-public let groupVerbs: [any ParsableCommand.Type] = [
-    GroupList.self, GroupInfo.self, GroupFeatures.self, GroupPreview.self, GroupCreate.self, GroupUpdate.self,
-    GroupInsert.self, GroupFill.self, GroupDeleteRows.self, GroupCommits.self, GroupCompact.self, GroupDelete.self,
-]
+public struct GroupCommand: ParsableCommand {
+    public static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "fg", abstract: "Manage feature groups.",
+        subcommands: [
+            GroupList.self, GroupInfo.self, GroupFeatures.self, GroupPreview.self, GroupCreate.self, GroupUpdate.self,
+            GroupInsert.self, GroupFill.self, GroupDeleteRows.self, GroupCommits.self, GroupCompact.self,
+            GroupDelete.self, GroupCreateExternal.self, GroupMaterialize.self, GroupMaterializeOnline.self,
+            GroupStats.self, GroupSearch.self, GroupLineage.self, GroupDerive.self,
+        ])
+
+    public init() {}
+}
 
 struct GroupList: ParsableCommand {
     static let configuration = CommandConfiguration(commandName: "list", abstract: "List feature groups.")

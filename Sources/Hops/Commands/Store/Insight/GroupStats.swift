@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-public import ArgumentParser
+internal import ArgumentParser
 internal import HopsFeatures
 internal import HopsModel
 internal import HopsTerminal
-
-/// The verbs of `hops fg` that this module implements.
-public let insightVerbs: [any ParsableCommand.Type] = [GroupStats.self, GroupSearch.self, GroupLineage.self]
 
 struct GroupStats: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-public import ArgumentParser
+internal import ArgumentParser
 internal import HopsModel
 internal import HopsTerminal
 internal import HopsViews
-
-/// The verbs of `hops fg` that this module implements.
-public let deriveVerbs: [any ParsableCommand.Type] = [GroupDerive.self]
 
 struct GroupDerive: ParsableCommand {
     static let configuration = CommandConfiguration(
