@@ -1,29 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import BaseText
-internal import Dispatch
 internal import HTTPClient
+internal import HopsFiles
 internal import HopsModel
 internal import Model
-internal import Synchronization
 
 /// Waits for asynchronous work. Call it on a plain thread, never in a task.
 /// - Throws: errors of Hivemind's client and of the HTTP client as `HopsError`, and others as they are.
 public func blocking<Value: Sendable>(_ work: @escaping @Sendable () async throws -> Value) throws -> Value {
-    let outcome = Outcome<Value>()
-    Task {
-        let result: Result<Value, any Error>
-        do { result = .success(try await work()) } catch { result = .failure(translated(error)) }
-        outcome.result.withLock { $0 = result }
-        outcome.isDone.signal()
-    }
-    outcome.isDone.wait()
-    return try outcome.result.withLock { $0 ?? .failure(CancellationError()) }.get()
-}
-
-private final class Outcome<Value: Sendable>: Sendable {
-    let result = Mutex<Result<Value, any Error>?>(nil)
-    let isDone = DispatchSemaphore(value: 0)
+    do { return try waitForTask(work) } catch { throw translated(error) }
 }
 
 func translated(_ error: any Error) -> any Error {

@@ -4,6 +4,7 @@ internal import BaseText
 internal import HopsCluster
 internal import HopsModel
 internal import HopsTerminal
+internal import HopsViews
 internal import Model
 
 extension Platform {
@@ -80,7 +81,6 @@ extension ServiceView {
     /// The TCP ports that the service declares or checks.
     public var containerPorts: [UInt16] {
         let published = spec.ports.filter { $0.protocol == .tcp }.map(\.containerPort)
-        let all = published + [spec.health?.probe.port].compactMap(\.self)
-        return all.indices.filter { !all[..<$0].contains(all[$0]) }.map { all[$0] }
+        return (published + [spec.health?.probe.port].compactMap(\.self)).withoutDuplicates
     }
 }

@@ -46,19 +46,19 @@ public struct ServiceHTTP: Sendable {
     }
 
     public func send(_ request: HTTPRequest) throws -> HTTPResponse {
-        try explained { () throws(HTTPError) in try await client.send(request) }
+        try explained { try await client.send(request) }
     }
 
     /// Passes on a successful reply in chunks. The timeout limits each pause, not the whole transfer.
     public func stream(_ path: String, query: Query, each receive: ([UInt8]) throws -> Void) throws {
         var request = try request("GET", path, query: query)
         request.limits.total = nil
-        let reply = try explained { [request] () throws(HTTPError) in try await client.stream(request) }
+        let reply = try explained { [request] in try await client.stream(request) }
         if !reply.isSuccess {
-            let body = try explained { () throws(HTTPError) in try await reply.body.collect(bytesMax: 1 << 20) }
+            let body = try explained { try await reply.body.collect(bytesMax: 1 << 20) }
             try check(HTTPResponse(status: reply.status, headers: reply.headers, body: body, url: reply.url))
         }
-        while let bytes = try explained({ () throws(HTTPError) in
+        while let bytes = try explained({
             var chunks = reply.body.makeAsyncIterator()
             return try await chunks.next()
         }) { try receive(bytes) }
@@ -169,13 +169,10 @@ public struct ServiceHTTP: Sendable {
         return text?.splitBytes(at: "\n").first.map { String(address.redacted($0.trimmed).prefix(300)) }
     }
 
-    private func explained<Reply: Sendable>(
-        _ work: @escaping @Sendable () async throws(HTTPError) -> Reply
-    ) throws -> Reply {
-        let result: Result<Reply, HTTPError> = try blocking {
-            do throws(HTTPError) { return .success(try await work()) } catch { return .failure(error) }
+    private func explained<Reply: Sendable>(_ work: @escaping @Sendable () async throws -> Reply) throws -> Reply {
+        do { return try waitForTask(work) } catch let error as HTTPError {
+            throw address.forwardingFailure() ?? failure(error)
         }
-        return try result.mapError { address.forwardingFailure() ?? failure($0) }.get()
     }
 
     private func failure(_ error: HTTPError) -> HopsError {

@@ -78,7 +78,7 @@ public struct Output: Sendable {
         return ["y", "yes"].contains(readLine()?.trimmed.lowercased())
     }
 
-    private static func writeError(_ text: String) {
+    public static func writeError(_ text: String) {
         let writer = FileWriter(2, name: "standard error")
         // There is no other place to report this failure.
         try? writer.write(text)

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 public import AWSSigning
 internal import BaseText
-internal import Dispatch
 internal import HTTPClient
 internal import HopsFiles
 public import HopsModel
-internal import Synchronization
 
 /// Lists and downloads the objects of an S3 bucket. It never writes, and follows no redirects.
 public struct Bucket: Sendable {
@@ -168,17 +166,7 @@ public struct Bucket: Sendable {
 
     /// Blocks this thread until the HTTP client has finished a step.
     private func wait<T: Sendable>(_ step: @escaping @Sendable () async throws -> T) throws -> T {
-        let outcome = Mutex<Result<T, any Error>>(.failure(CancellationError()))
-        let done = DispatchSemaphore(value: 0)
-        Task {
-            do {
-                let value = try await step()
-                outcome.withLock { $0 = .success(value) }
-            } catch { outcome.withLock { $0 = .failure(error) } }
-            done.signal()
-        }
-        done.wait()
-        do { return try outcome.withLock { $0 }.get() } catch let error as HTTPError {
+        do { return try waitForTask(step) } catch let error as HTTPError {
             let code: HopsError.Code = error.code == .timeout ? .timedOut : error.isTransient ? .unreachable : .failed
             throw HopsError(code, "cannot read from S3 at \(host): \(error.message)")
         }

@@ -28,29 +28,22 @@ func runInApp(_ query: SparkQuery, on cluster: Cluster, into output: String, tim
 private final class Connection {
     private let forward: PortForward
     private let deadline: ContinuousClock.Instant
-    private let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    private let socket: ConnectedSocket
     private var pending: ArraySlice<UInt8> = []
 
     init(_ forward: PortForward, deadline: ContinuousClock.Instant) throws {
         (self.forward, self.deadline) = (forward, deadline)
-        var (address, silence) = (sockaddr_un(), timeval(tv_sec: 300, tv_usec: 0))
-        address.sun_family = sa_family_t(AF_UNIX)
-        withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: (forward.socketPath ?? "").utf8) }
+        do { socket = try ConnectedSocket.connect(to: forward.socketPath ?? "") } catch {
+            throw Files.error("connect to the Spark driver", number: error.number)
+        }
+        var silence = timeval(tv_sec: 300, tv_usec: 0)
         for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
-            setsockopt(descriptor, SOL_SOCKET, option, &silence, socklen_t(MemoryLayout<timeval>.size))
+            setsockopt(socket.descriptor, SOL_SOCKET, option, &silence, socklen_t(MemoryLayout<timeval>.size))
         }
-        let status = withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_un>.size))
-            }
-        }
-        guard status == 0 else { throw Files.error("connect to the Spark driver") }
     }
 
-    deinit { close(descriptor) }
-
     func send(_ bytes: [UInt8]) throws {
-        guard writeAll(bytes, to: descriptor) else { throw lost }
+        guard writeAll(bytes, to: socket.descriptor) else { throw lost }
     }
 
     /// Skips empty lines.
@@ -81,7 +74,7 @@ private final class Connection {
             throw HopsError(.timedOut, "Spark did not finish in time", hint: "set HOPS_QUERY_TIMEOUT to a longer time")
         }
         var buffer = [UInt8](repeating: 0, count: 1 << 16)
-        let count = read(descriptor, &buffer, 1 << 16)
+        let count = read(socket.descriptor, &buffer, 1 << 16)
         guard count > 0 || (count < 0 && errno == EINTR) else { throw lost }
         pending = (Array(pending) + buffer[..<max(count, 0)])[...]
     }

@@ -57,11 +57,11 @@ public enum Files {
         return String(cString: resolved)
     }
 
-    /// Creates a directory and its parents, for the owner only.
-    public static func ensureDirectory(_ path: String) throws(HopsError) {
+    /// Creates a directory and its parents, by default for the owner only.
+    public static func ensureDirectory(_ path: String, mode: UInt32 = 0o700) throws(HopsError) {
         guard !isDirectory(path) else { return }
-        if !exists(parent(path)), parent(path) != path { try ensureDirectory(parent(path)) }
-        guard mkdir(path, 0o700) == 0 || (errno == EEXIST && isDirectory(path)) else {
+        if !exists(parent(path)), parent(path) != path { try ensureDirectory(parent(path), mode: mode) }
+        guard mkdir(path, mode) == 0 || (errno == EEXIST && isDirectory(path)) else {
             throw error("create the directory `\(path)`")
         }
     }

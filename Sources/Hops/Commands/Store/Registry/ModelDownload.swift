@@ -77,11 +77,5 @@ struct ModelDownload: ParsableCommand {
     }
 
     /// Unlike the directories of a store, these get the permissions that the user's umask allows.
-    private func makeDirectory(_ path: String) throws {
-        guard !Files.isDirectory(path) else { return }
-        if !Files.exists(Files.parent(path)) { try makeDirectory(Files.parent(path)) }
-        guard mkdir(path, 0o777) == 0 || (errno == EEXIST && Files.isDirectory(path)) else {
-            throw Files.error("create the directory `\(path)`")
-        }
-    }
+    private func makeDirectory(_ path: String) throws { try Files.ensureDirectory(path, mode: 0o777) }
 }

@@ -57,12 +57,8 @@ public struct ServeCommand<Features: ServedFeatures & SendableMetatype>: Parsabl
         }
         var settings = StoreServer.Settings()
         (settings.isReadOnly, settings.jobsMax, settings.uploadBytesMax) = (readOnly, jobs, uploadLimit << 20)
-        settings.log = { line in
-            let writer = FileWriter(2, name: "standard error")
-            // A log that cannot be written must not fail the request.
-            try? writer.write("\(Timestamp.now) \(line.printable)\n")
-            try? writer.flush()
-        }
+        // A log that cannot be written must not fail the request.
+        settings.log = { Output.writeError("\(Timestamp.now) \($0.printable)\n") }
         try Features.serve(
             global, settings: settings, stopSeconds: parseSeconds(stopTimeout), keyFiles: readKeyFile + writeKeyFile,
             confinesPython: !noPythonSandbox

@@ -109,17 +109,16 @@ private struct Installation: Encodable {
     }
 
     init(program: String) {
-        func quoted(_ path: String) -> String { "'" + path.replacingBytes("'", with: "'\\''") + "'" }
         self.program = program
         let packaged = (try? Files.text("/var/lib/dpkg/info/hivemind-hops.list"))?.splitBytes(at: "\n") ?? []
         let ancestors = Array(sequence(first: Files.parent(program)) { $0 == "/" ? nil : Files.parent($0) })
         if packaged.contains(program) {
             (source, command) = ("Debian package", "apt install ./hivemind-hops_VERSION_ARCH.deb")
         } else if let checkout = ancestors.first(where: { Files.isDirectory($0 + "/Sources/Hops") }) {
-            (source, command) = ("source", "cd \(quoted(checkout)) && git pull && make build")
+            (source, command) = ("source", "cd \(checkout.singleQuoted) && git pull && make build")
         } else {
             let name = "hivemind-hops-VERSION-linux-ARCH"
-            let prefix = program.hasByteSuffix("/lib/hivemind-hops/hops") ? "PREFIX=\(quoted(ancestors[2])) " : ""
+            let prefix = program.hasByteSuffix("/lib/hivemind-hops/hops") ? "PREFIX=\(ancestors[2].singleQuoted) " : ""
             (source, command) = ("archive", "tar xf \(name).tar.gz && \(prefix)\(name)/install.sh")
         }
     }
