@@ -6,7 +6,6 @@ internal import HopsFeatures
 internal import HopsFiles
 internal import HopsModel
 internal import HopsPlatform
-internal import HopsPlatformCommands
 internal import HopsStorage
 internal import HopsStoreCommands
 internal import HopsTerminal

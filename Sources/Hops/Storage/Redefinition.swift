@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import GRDB
-internal import HopsFiles
 public import HopsModel
 
 /// The extra writes for a new definition of a group. If the online store must load all rows again, a commit

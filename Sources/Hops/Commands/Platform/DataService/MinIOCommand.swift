@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import AWSSigning
 public import ArgumentParser
-internal import BaseText
 internal import HopsDrivers
 internal import HopsFiles
 internal import HopsModel

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
-internal import BaseText
 internal import HTTPClient
 internal import HopsModel
 internal import HopsPlatform

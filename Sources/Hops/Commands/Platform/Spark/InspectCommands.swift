@@ -60,8 +60,9 @@ struct SparkLogsCommand: ParsableCommand {
                 try receive($0, $1, isShown ? $2 : Secrets.masked($2))
             }
         }
-        guard service.global.json else { return try read { try service.output.line("\($0.printable) | \(printableLog($2))") } }
-        try service.output.stream(["process", "stream", "text"]) { row in
+        let output = service.output
+        guard output.isJSON else { return try read { try output.line("\($0.printable) | \(printableLog($2))") } }
+        try output.stream(["process", "stream", "text"]) { row in
             try read { try row([.text($0), .text($1), .text($2)]) }
         }
     }
