@@ -52,7 +52,7 @@ struct KubeProxyWishes: Sendable {
                 word = (
                     .refused,
                     "this access control annotation is not supported; remove it and restrict the route instead: "
-                        + "hivemind route create DOMAIN --app APP, with --users, --allow or --rate"
+                        + "hivemind route create DOMAIN --app APP, with --users, --forward-auth, --allow or --rate"
                 )
             } else {
                 word = (

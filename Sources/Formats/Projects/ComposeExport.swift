@@ -179,7 +179,10 @@ package struct ComposeExport: Sendable {
             "entrypoint": list(spec.entrypoint),
             "command": list(spec.command),
             "environment": map(spec.environment),
-            "labels": map(spec.labels.filter { !$0.key.hasPrefix("com.docker.compose.") }),
+            "labels": map(
+                spec.labels.filter {
+                    !$0.key.hasPrefix("com.docker.compose.") && !$0.key.hasPrefix(ServiceSpec.environmentLabel)
+                }),
             "user": spec.user.map { .text($0) },
             "working_dir": spec.workingDirectory.map { .text($0) },
             "hostname": spec.hostname.map { .text($0) },

@@ -6,7 +6,7 @@ internal import Glibc
 
 /// Files of this machine that a Compose file names.
 package struct LocalFiles: Sendable {
-    struct Survey: Sendable {
+    package struct Survey: Sendable {
         var files: [String] = []
         var strayLink: String?
     }
@@ -16,12 +16,15 @@ package struct LocalFiles: Sendable {
     /// leaves the directory.
     package var list: @Sendable (_ path: String, _ most: Int) -> [String]?
     /// Like `list`, but it names a link that is broken or leaves the directory.
-    var survey: @Sendable (_ path: String, _ most: Int) -> Survey? = { _, _ in nil }
+    package var survey: @Sendable (_ path: String, _ most: Int) -> Survey? = { _, _ in nil }
     /// Tells a file from another one that has taken its name; nil where nobody knows.
     package var number: @Sendable (_ path: String) -> UInt64? = { _ in nil }
 
     /// Its owner may run it.
-    var isExecutable: @Sendable (_ path: String) -> Bool = { _ in false }
+    package var isExecutable: @Sendable (_ path: String) -> Bool = { _ in false }
+
+    /// Set if the project came from another machine, and is in this folder. Other absolute paths are those of the nodes.
+    package var folder: String?
 
     package func kind(_ path: String) -> FileAccess.Kind { access.kind(path) }
 
@@ -53,7 +56,10 @@ package struct LocalFiles: Sendable {
     /// More than any config or Compose file has.
     private static let bytesMax = 64 << 20
 
-    package static let real = LocalFiles(
+    /// The files that a command reads.
+    @TaskLocal package static var real: LocalFiles = LocalFiles.machine
+
+    package static let machine: LocalFiles = LocalFiles(
         access: FileAccess(
             kind: { path in
                 var info = stat()

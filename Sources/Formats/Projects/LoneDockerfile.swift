@@ -138,7 +138,10 @@ extension ComposeRequest {
         let usual = directories.flatMap { directory in
             LoneDockerfile.composeNames.map { PathText.absolute($0, from: directory) }
         }
-        let given: [String] = environmentFiles.map { PathText.absolute($0, from: currentDirectory) }
+        let own: [String] = environmentName.map { [PathText.absolute(".env.\($0)", from: start)] } ?? []
+        let given: [String] =
+            own.filter { real.kind($0) == .file }
+            + environmentFiles.map { PathText.absolute($0, from: currentDirectory) }
         guard files.isEmpty, !usual.contains(where: { real.kind($0) == .file }),
             let text = LoneDockerfile.composeText(in: start, real, files: given)
         else { return real }

@@ -152,7 +152,7 @@ struct MountMapping: Sendable {
             return bind(mount, source, without: folder)
         }
         let kind = ground.files.kind(source)
-        if ground.isThisMachine || Self.isCommon(source) {
+        if ground.mountsDirectly(source) || Self.isCommon(source) {
             if kind == .missing {
                 guard mount.makesSource else { return (.refused, "`\(source)` does not exist") }
                 directories.append(source)
@@ -313,7 +313,7 @@ struct MountMapping: Sendable {
 
     /// Whether a path is of this machine, and the service may run on another one.
     static func isRemote(_ path: String, on ground: ProjectPlan.Ground) -> Bool {
-        !ground.isThisMachine && ground.absent == nil && !path.hasSuffix("/docker.sock") && !isCommon(path)
+        !ground.mountsDirectly(path) && ground.absent == nil && !path.hasSuffix("/docker.sock") && !isCommon(path)
     }
 
     static func isCommon(_ path: String) -> Bool { common.contains { path == $0 || path.hasPrefix("\($0)/") } }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import BaseText
 package import Compose
 package import FeatureAPI
 package import Model
@@ -38,6 +39,13 @@ package struct ProjectPlan: Sendable {
         /// The deployed service of a lone Dockerfile.
         func keptService(_ name: String) -> ServiceSpec? {
             present.first { $0.name == name && $0.isLoneDockerfile }
+        }
+
+        /// The folder of a project with environments. They must not share its files, so it counts as another machine's.
+        package var sharedFolder: String?
+
+        func mountsDirectly(_ path: String) -> Bool {
+            isThisMachine && sharedFolder.map { "\(path)/".hasBytePrefix("\($0)/") } != true
         }
 
         package init(isThisMachine: Bool, files: LocalFiles, absent: String? = nil, present: [ServiceSpec] = []) {
@@ -138,7 +146,8 @@ package struct ProjectPlan: Sendable {
             let publishes: Bool = services.last?.confined != true || services.last?.ports.isEmpty == false
             takeRoutes(
                 RouteMapping(
-                    service, app: app, name: name, others: names, publishes: publishes, middlewares: middlewares),
+                    service, app: app, name: name, others: names, publishes: publishes, middlewares: middlewares,
+                    isEnvironment: project.origin.environment != nil),
                 of: service)
         }
         if ground.absent == nil {

@@ -4,6 +4,7 @@ package import APIModel
 internal import BaseText
 package import Compose
 internal import Crypto
+internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
 
@@ -33,8 +34,14 @@ package struct ProjectRelease: Sendable {
             plan.keep(oldForm: old, of: ground.present)
         }
         var services: [ServiceSpec] = plan.services
+        let ownImages: [String] = project.services
+            .filter { $0.build == nil && $0.place(of: "image").file == project.origin.environmentFile }
+            .map { ObjectName.make($0.name) }
         for index in services.indices {
             services[index].labels[OriginLabel.compose] = project.name
+            services[index].labels[ServiceSpec.environmentLabel] = project.origin.environment
+            let hasOwnImage: Bool = ownImages.contains(services[index].name)
+            services[index].labels[ServiceSpec.ownImageLabel] = hasOwnImage ? "true" : nil
             if services[index].publishesExposedPorts, project.extensions[LoneDockerfile.key] == nil {
                 services[index].labels[ServiceSpec.ownFileLabel] = "true"
             }
@@ -101,6 +108,11 @@ package struct ProjectRelease: Sendable {
             request.services[index].mounts += ImageVolumes.mounts(
                 volumes.map(\.target), for: sent, of: plan.app, kept: volumes)
         }
+    }
+
+    /// Lets the cluster give the services the images that this app runs in another namespace.
+    package mutating func takeImages(from namespace: String) {
+        (request.imagesFrom, request.unbuilt) = (namespace, plan.builds.flatMap(\.names))
     }
 
     /// The form of a config's content in `ground.configs`.

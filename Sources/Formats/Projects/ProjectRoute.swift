@@ -35,7 +35,7 @@ package struct RouteMapping: Sendable {
     ///   - middlewares: the labels of all services that define Traefik's middlewares.
     init(
         _ service: Project.Service, app: String, name: String, others: [String: String], publishes: Bool = true,
-        middlewares: [String: String]
+        middlewares: [String: String], isEnvironment: Bool = false
     ) {
         self.service = service
         names = others
@@ -49,7 +49,7 @@ package struct RouteMapping: Sendable {
         }
         self.standard = standard
         if let extra = service.extensions[Self.key] { read(extra) }
-        readLabels(middlewares)
+        readLabels(middlewares, isEnvironment: isEnvironment)
     }
 
     private mutating func say(_ verdict: KeyFinding.Verdict, _ key: String, _ message: String, at place: Place) {
@@ -90,22 +90,39 @@ package struct RouteMapping: Sendable {
     }
 
     /// Labels lead nowhere by themselves: who moves may still have that proxy in front, and ports 80 and 443 are every node's.
-    private mutating func readLabels(_ middlewares: [String: String]) {
+    private mutating func readLabels(_ middlewares: [String: String], isEnvironment: Bool) {
         // In a swarm it reads those of the service.
         let all = service.labels.merging(service.deploy?.labels ?? [:]) { own, _ in own }
-        for rule in TraefikLabels.rules(all, middlewares: middlewares) {
+        let rules: [TraefikLabels.Rule] = TraefikLabels.rules(all, middlewares: middlewares)
+        for rule in rules {
+            // The labels name the domain of production, and another environment must not be open for that.
+            func covers(_ address: WebAddress) -> Bool {
+                rule.covers(address)
+                    || isEnvironment && !rules.contains { $0.covers(address) }
+                        && rule.addresses.contains { (try? WebAddress($0))?.path == address.path }
+            }
             let isOwn = service.labels[rule.label] != nil
             let key = "\(isOwn ? "labels" : "deploy.labels")[\(rule.label)]"
             let place = service.place(of: isOwn ? "labels" : "deploy")
             let open: ProjectRoute? = routes.first { route in
-                rule.addresses.contains(route.address.description) && route.spec.public == nil
-                    && (rule.hasLogin && route.spec.users == nil || rule.hasAddressList && route.spec.allow == nil)
+                covers(route.address) && route.spec.public == nil
+                    && (rule.middlewares.hasOtherLogin && !route.spec.hasLogin
+                        || rule.middlewares.hasAddressList && route.spec.allow == nil)
             }
             if let open {
                 let message: String =
                     "the route `\(open.address)` lacks the access control of this router's middlewares; give it "
-                    + "`users` or `allow`, or `public: true`"
+                    + "`users`, `forward_auth` or `allow`, or `public: true`"
                 say(.refused, key, message, at: place)
+                continue
+            }
+            do throws(Problem) {
+                for index in routes.indices where covers(routes[index].address) {
+                    rule.middlewares.complete(&routes[index].spec)
+                    try routes[index].spec.validate()
+                }
+            } catch {
+                say(.refused, key, "the middlewares of this router cannot be used: \(error.detail)", at: place)
                 continue
             }
             guard !rule.addresses.isEmpty else {
@@ -115,13 +132,13 @@ package struct RouteMapping: Sendable {
                     at: place)
                 continue
             }
-            let missing = rule.addresses.filter { address in !routes.contains { $0.address.description == address } }
+            let missing = rule.addresses.filter { text in !routes.contains { $0.address.stands(for: text) } }
             guard !missing.isEmpty else {
                 say(.honoured, key, "the route is defined in \(Self.key)", at: place)
                 continue
             }
             let port = rule.port.map { ", port: \($0)" } ?? ""
-            let access: String = (rule.hasLogin ? ", users: SECRET" : "") + (rule.hasAddressList ? ", allow: CIDR" : "")
+            let access: String = rule.middlewares.routeKeys
             let entries = missing.map { "{domain: \($0)\(port)\(access)}" }.joined(separator: ", ")
             say(
                 .changed, key,
@@ -139,7 +156,8 @@ private struct RouteEntry {
     private static let keys = [
         "domain", "match_headers", "weights", "port", "https", "certificate", "strip_path", "redirect", "maintenance",
         "timeout", "max_body",
-        "rate", "users", "allow", "public", "sticky", "balance", "headers", "http2", "proxy_protocol", "log_queries",
+        "rate", "users", "forward_auth", "forward_auth_headers", "allow", "public", "sticky", "balance", "headers",
+        "response_headers", "compress", "http2", "proxy_protocol", "log_queries",
         "tracing", "trace_sample_rate", "circuit_breaker",
     ]
 
@@ -254,13 +272,16 @@ private struct RouteEntry {
                 throw .usage("invalid balance `\(text)`", hint: "use least-connections or service")
             }
             route.spec.balance = mode == .service ? nil : mode
-        case "headers":
+        case "headers", "response_headers":
             guard let map = value.map else {
-                throw .usage("headers must be a map", hint: "use the format {X-Team: shop}")
+                throw .usage("\(key) must be a map", hint: "use the format {X-Team: shop}")
             }
             var headers: [String: String] = [:]
             for (name, value) in map.entries { headers[name] = Self.text(value) ?? "" }
-            route.spec.headers = headers
+            if key == "headers" { route.spec.headers = headers } else { route.spec.responseHeaders = headers }
+        case "forward_auth": route.spec.forwardAuth = try word()
+        case "forward_auth_headers": route.spec.forwardAuthHeaders = (value.list ?? [value]).map { Self.text($0) ?? "" }
+        case "compress": route.spec.compress = try flag()
         case "http2": route.spec.http2 = try flag()
         case "proxy_protocol": route.spec.proxyProtocol = try flag()
         case "log_queries": route.spec.logQueries = try flag()
@@ -312,6 +333,10 @@ extension ProjectRoute {
             "sticky": yes(spec.sticky),
             "balance": spec.balance.map { .text($0.rawValue) },
             "headers": spec.headers.map { .object($0.mapValues { .text($0) }) },
+            "forward_auth": spec.forwardAuth.map { .text($0) },
+            "forward_auth_headers": spec.forwardAuthHeaders.map { .array($0.map { .text($0) }) },
+            "response_headers": spec.responseHeaders.map { .object($0.mapValues { .text($0) }) },
+            "compress": yes(spec.compress),
             "http2": yes(spec.http2),
             "proxy_protocol": yes(spec.proxyProtocol),
             "log_queries": yes(spec.logQueries),

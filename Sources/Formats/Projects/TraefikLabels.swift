@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
+internal import Model
 
 /// What labels of a service tell Traefik, as far as it is simple: domains, paths and a port.
 enum TraefikLabels {
@@ -9,9 +10,9 @@ enum TraefikLabels {
         /// `shop.example.com/api`; empty where the rule asks for more than domains and the beginning of a path.
         var addresses: [String]
         var port: UInt16?
-        /// Its middlewares ask for a login, or check the client's address.
-        var hasLogin: Bool = false
-        var hasAddressList: Bool = false
+        var middlewares: TraefikMiddlewares = TraefikMiddlewares()
+
+        func covers(_ address: WebAddress) -> Bool { addresses.contains(where: address.stands(for:)) }
     }
 
     private static let routers = "traefik.http.routers."
@@ -35,25 +36,12 @@ enum TraefikLabels {
             let router = label.dropLast(rule.count)
             let named = labels["\(router).service"].flatMap { ports[services + $0 + port] }
             let text = named ?? (ports.count == 1 ? ports.first?.value : nil)
-            let kinds: String = types(labels["\(router).middlewares"] ?? "", middlewares).lowercased()
+            var used: TraefikMiddlewares = TraefikMiddlewares()
+            used.add(labels["\(router).middlewares"] ?? "", from: middlewares)
             return Rule(
                 label: label, addresses: addresses(labels[label] ?? "") ?? [], port: text.flatMap { UInt16($0) },
-                hasLogin: ["auth", "login", "sso", "oidc"].contains { kinds.contains($0) },
-                hasAddressList: ["whitelist", "allowlist"].contains { kinds.contains($0) })
+                middlewares: used)
         }
-    }
-
-    /// The types of a list of middlewares, such as `basicauth`. One that is defined elsewhere has only its name.
-    private static func types(_ list: String, _ labels: [String: String], depth: Int = 2) -> String {
-        list.split(separator: ",").prefix(20).map { entry -> String in
-            let name: Substring = trimmed(entry).prefix { $0 != "@" }
-            let prefix: String = "traefik.http.middlewares.\(name)."
-            if depth > 0, let chain = labels["\(prefix)chain.middlewares"] {
-                return types(chain, labels, depth: depth - 1)
-            }
-            let key: String? = labels.keys.filter { $0.hasPrefix(prefix) }.min()
-            return String(key?.dropFirst(prefix.count).prefix { $0 != "." } ?? name)
-        }.joined(separator: " ")
     }
 
     /// ``Host(`a.example`) && PathPrefix(`/api`) || Host(`b.example`)``; nil for what says anything else.
@@ -96,5 +84,13 @@ enum TraefikLabels {
         let word = trimmed(text)
         guard word.count > 1, let quote = word.first, "`\"'".contains(quote), word.last == quote else { return "" }
         return String(word.dropFirst().dropLast())
+    }
+}
+
+extension WebAddress {
+    /// Whether this is the address of a router. The host `shop` stands for `shop.example.com`.
+    func stands(for text: String) -> Bool {
+        guard let other: WebAddress = try? WebAddress(text), other.storedPath == storedPath else { return false }
+        return other.domain == domain || isShort && other.domain.hasPrefix("\(domain).")
     }
 }

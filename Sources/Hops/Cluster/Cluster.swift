@@ -16,7 +16,9 @@ public struct Cluster: Sendable {
             direct = try Client.connect(socket: socket, context: context, namespace: namespace)
         } catch { throw translated(error) }
         let saved: Context? = (direct.transport as? RenewingTransport)?.context
-        let ssh: (any Transport)? = saved.flatMap { SSHTransport.of($0) }
+        let ssh: (any Transport)? = saved.flatMap {
+            SSHContextTransport($0, file: ContextFile(environment: Client.processEnvironment))
+        }
         client = ssh.map { Client(transport: $0, namespace: direct.namespace) } ?? direct
         address = ClusterAddress(
             socket: (client.transport as? SocketTransport)?.socket, context: saved?.name, namespace: client.namespace)

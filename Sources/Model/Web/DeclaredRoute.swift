@@ -8,8 +8,9 @@ public struct DeclaredRoute: Hashable, Codable, Sendable {
     public var spec: WebRouteSpec
     /// True if `route create` has set `users`, so that a file without it does not open the route. Needs feature level 9.
     public var keepsUsers: Bool?
-    /// The same for `allow`.
+    /// The same for `allow` and `forwardAuth`.
     public var keepsAllow: Bool?
+    public var keepsForwardAuth: Bool?
 
     public init(address: String, spec: WebRouteSpec) {
         self.address = address
@@ -25,11 +26,16 @@ public struct DeclaredRoute: Hashable, Codable, Sendable {
     public mutating func markManualAccess(replacing old: DeclaredRoute) {
         keepsUsers = spec.users == nil ? nil : spec.users == old.spec.users ? old.keepsUsers : true
         keepsAllow = spec.allow == nil ? nil : spec.allow == old.spec.allow ? old.keepsAllow : true
+        keepsForwardAuth =
+            spec.forwardAuth == nil ? nil : spec.forwardAuth == old.spec.forwardAuth ? old.keepsForwardAuth : true
     }
 
     fileprivate mutating func keepManualAccess(of old: DeclaredRoute) {
         if spec.users == nil, old.keepsUsers == true { (spec.users, keepsUsers) = (old.spec.users, true) }
         if spec.allow == nil, old.keepsAllow == true { (spec.allow, keepsAllow) = (old.spec.allow, true) }
+        guard spec.forwardAuth == nil, old.keepsForwardAuth == true else { return }
+        (spec.forwardAuth, spec.forwardAuthHeaders) = (old.spec.forwardAuth, old.spec.forwardAuthHeaders)
+        keepsForwardAuth = true
     }
 }
 

@@ -45,7 +45,7 @@ public struct WebRouteSpec: Hashable, Codable, Sendable {
     public var users: String?
     /// Only clients from there; nil for all.
     public var allow: [IPSubnet]?
-    /// True: it inherits neither `users` nor `allow`. False: it does, even if an upgrade left it open.
+    /// True: it inherits neither a login nor `allow`. False: it does, even if an upgrade left it open.
     public var `public`: Bool?
     /// A browser stays with the replica that answered it first.
     public var sticky: Bool?
@@ -55,6 +55,8 @@ public struct WebRouteSpec: Hashable, Codable, Sendable {
     public var headers: [String: String]?
     /// The URL of a service that decides whether a request may pass.
     public var forwardAuth: String?
+    /// Headers of that service's answer that the app gets, in addition to the usual ones.
+    public var forwardAuthHeaders: [String]?
     /// Set on responses to the client.
     public var responseHeaders: [String: String]?
     /// The proxy compresses text responses.
@@ -85,7 +87,11 @@ extension WebRouteSpec {
     private static let allowMax = 200
 
     /// The lowest feature level that stores all of its fields.
-    public var level: FeatureLevel { self.public == nil ? .previous : .level9 }
+    public var level: FeatureLevel {
+        self.public == nil && forwardAuth == nil && responseHeaders == nil && compress == nil ? .previous : .level9
+    }
+
+    public var hasLogin: Bool { users != nil || forwardAuth != nil }
 
     /// The secrets that the proxy reads for the route.
     public var secretNames: [String] { [certificate, users].compactMap(\.self) }
@@ -118,7 +124,7 @@ extension WebRouteSpec {
         }
         if port == 0 { faults.add("port", "0 is not a valid port") }
         checkShares(&faults)
-        checkUnsupported(&faults)
+        checkForwardAuth(&faults)
         if https == .off, certificate != nil { faults.add("certificate", "cannot be used while HTTPS is off") }
         if let redirect, !Self.isTarget(redirect) {
             faults.add("redirect", "\(Validation.shown(redirect)) is not a URL such as `https://www.example.com`")
@@ -139,36 +145,54 @@ extension WebRouteSpec {
         if let allow, allow.isEmpty || allow.count > Self.allowMax {
             faults.add("allow", "has \(plural(allow.count, "entry", "entries")), but must have 1 to \(Self.allowMax)")
         }
-        if let headers {
-            if headers.count > Self.headersMax { faults.add("headers", "has more than \(Self.headersMax) entries") }
-            // They are part of the proxy's configuration, which each change of any route writes again.
-            if headers.map({ $0.key.utf8.count + $0.value.utf8.count }).reduce(0, +) > 16_384 {
-                faults.add("headers", "have more than 16384 bytes together")
-            }
-            for (name, value) in headers.sorted(by: { $0.key < $1.key }) {
-                let isName =
-                    !name.isEmpty && name.utf8.count <= 100
-                    && name.utf8.allSatisfy { byte in
-                        byte.isASCIILetterOrDigit || byte == UInt8(ascii: "-") || byte == UInt8(ascii: "_")
-                    }
-                if !isName { faults.add("headers", "\(Validation.shown(name)) is not a valid header name") }
-                if value.utf8.count > 4_000 || value.unicodeScalars.contains(where: Validation.isControl) {
-                    faults.add(
-                        "headers", "the value of \(Validation.shown(name)) is too long or contains control characters")
-                }
-            }
+        Self.check(headers ?? [:], "headers", &faults)
+        Self.check(responseHeaders ?? [:], "response_headers", &faults)
+        if let name: String = responseHeaders?.keys.filter(Self.framesMessage).min() {
+            faults.add("response_headers", "cannot set \(Validation.shown(name)): the proxy sets it")
         }
         try faults.throwIfAny(of: "the route")
     }
 
-    /// The proxy does not apply these fields, and a route that ignored `forward_auth` would be open.
-    private func checkUnsupported(_ faults: inout SpecFaults) {
-        let fields: [(name: String, isSet: Bool)] = [
-            ("forward_auth", forwardAuth != nil), ("response_headers", responseHeaders != nil),
-            ("compress", compress != nil),
-        ]
-        for field in fields where field.isSet {
-            faults.add(field.name, "is not supported by this version", hint: "remove the field")
+    private static func check(_ headers: [String: String], _ field: String, _ faults: inout SpecFaults) {
+        if headers.count > headersMax { faults.add(field, "has more than \(headersMax) entries") }
+        // They are part of the proxy's configuration, which each change of any route writes again.
+        if headers.map({ $0.key.utf8.count + $0.value.utf8.count }).reduce(0, +) > 16_384 {
+            faults.add(field, "have more than 16384 bytes together")
+        }
+        for (name, value) in headers.sorted(by: { $0.key < $1.key }) {
+            if !isHeaderName(name[...]) { faults.add(field, "\(Validation.shown(name)) is not a valid header name") }
+            if value.utf8.count > 4_000 || value.unicodeScalars.contains(where: Validation.isControl) {
+                faults.add(field, "the value of \(Validation.shown(name)) is too long or contains control characters")
+            }
+        }
+    }
+
+    static func isHeaderName(_ name: Substring) -> Bool {
+        (1...100).contains(name.utf8.count)
+            && name.utf8.allSatisfy { $0.isASCIILetterOrDigit || "-_".utf8.contains($0) }
+    }
+
+    private static func framesMessage(_ header: String) -> Bool {
+        ["content-length", "transfer-encoding", "connection"].contains(header.lowercased())
+    }
+
+    private func checkForwardAuth(_ faults: inout SpecFaults) {
+        let names: [String] = forwardAuthHeaders ?? []
+        Self.check(Dictionary(names.map { ($0, "") }) { $1 }, "forward_auth_headers", &faults)
+        if names.count > Self.headersMax || names.contains(where: Self.framesMessage) {
+            faults.add("forward_auth_headers", "must name at most \(Self.headersMax) headers that describe the user")
+        }
+        guard let forwardAuth else {
+            if forwardAuthHeaders != nil { faults.add("forward_auth_headers", "requires `forward_auth`") }
+            return
+        }
+        guard let location: ForwardAuth.Location = ForwardAuth.Location(forwardAuth) else {
+            return faults.add(
+                "forward_auth", "\(Validation.shown(forwardAuth)) is not a URL such as `http://login:4180/`")
+        }
+        if location.isHTTPS, location.isInternal {
+            faults.add(
+                "forward_auth", "must use http:// for a service of the cluster, which has no trusted certificate")
         }
     }
 

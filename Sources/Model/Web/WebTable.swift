@@ -75,6 +75,12 @@ public struct WebTarget: Hashable, Sendable {
     public var namespace: String = ObjectKey.defaultNamespace
     /// Lines `name:hash`; nil: nobody is asked who he is.
     public var users: SecretBytes?
+    /// The route's own or inherited login service.
+    public var forwardAuth: ForwardAuth?
+    /// Nil if that is no service of the cluster, or if it has no address.
+    public var forwardAuthServer: IPv4Address?
+    /// The headers that the app trusts, because one of its routes has a login service. No visitor may send them.
+    public var trustedHeaders: [String] = []
     /// The requests go to this node's daemon, at `WebTable.daemonSocket`, instead of to `servers`.
     public var isDaemon: Bool = false
 

@@ -178,7 +178,7 @@ struct ProxyConfiguration: Hashable, Sendable {
                     http-request return status 404 content-type text/plain string "no route is configured for this address\\n"
 
                 """,
-                ProxyKeeping.section, sleepers, logins.sections,
+                ProxyKeeping.section, sleepers, logins.sections, ProxyForwardAuth.sections(for: table.targets),
             ] + table.targets.map { backend($0, logins, hasEmptySeats: hasEmptySeats) }).joined()
     }
 
@@ -291,7 +291,7 @@ struct ProxyConfiguration: Hashable, Sendable {
         if spec.logQueries == true { lines.append("    http-request set-var(txn.asked) pathq") }
         let mayAnswer: [Bool] = [
             spec.redirect != nil, spec.maintenance == true, spec.allow != nil, spec.requestsPerSecond != nil,
-            spec.users != nil, spec.bodyBytesMax != nil,
+            spec.users != nil, spec.bodyBytesMax != nil, target.forwardAuth != nil,
         ]
         if mayAnswer.contains(true) { lines.append(Self.awaitingBody) }
         if let allow = spec.allow {
@@ -320,6 +320,7 @@ struct ProxyConfiguration: Hashable, Sendable {
         }
         if target.isDaemon { return (lines + ProxyDaemon.backendLines).joined(separator: "\n") + "\n" }
         lines += logins.lines(for: target)
+        lines += ProxyForwardAuth.lines(for: target)
         if spec.maintenance == true {
             lines.append(
                 "    http-request return status 503 content-type \"text/html; charset=utf-8\" hdr Retry-After 60 string "
@@ -336,12 +337,10 @@ struct ProxyConfiguration: Hashable, Sendable {
         if let bytes = spec.bodyBytesMax {
             lines += ProxyBodyLimit.lines(bytesMax: bytes, passesGRPC: spec.http2 == true)
         }
-        for (header, value) in (spec.headers ?? [:]).sorted(by: { $0.key < $1.key }) {
-            lines.append(
-                value.isEmpty
-                    ? "    http-request del-header \(header)"
-                    : "    http-request set-header \(header) \(Self.quoted(value))")
-        }
+        lines += Self.setting(spec.headers, by: "http-request")
+        // These rules also cover the proxy's own answers, such as redirects.
+        lines += Self.setting(spec.responseHeaders, by: "http-after-response")
+        if spec.compress == true { lines += ProxyCompression.lines }
         if target.maySleep {
             // Whoever was refused before this wakes nobody.
             lines.append("    http-request track-sc2 str(\(name)) table \(Self.asked)")
@@ -396,6 +395,12 @@ struct ProxyConfiguration: Hashable, Sendable {
         }
         if !backups.isEmpty { lines += ["    option allbackups"] + backups }
         return lines.joined(separator: "\n") + "\n"
+    }
+
+    private static func setting(_ headers: [String: String]?, by rule: String) -> [String] {
+        (headers ?? [:]).sorted { $0.key < $1.key }.map { name, value in
+            value.isEmpty ? "    \(rule) del-header \(name)" : "    \(rule) set-header \(name) \(quoted(value))"
+        }
     }
 
     /// A server that was marked down returns after four connections have succeeded, which takes 15 to 20 seconds.

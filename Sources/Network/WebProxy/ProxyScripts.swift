@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Loads the web proxy's Lua filters, which HAProxy supports from version 2.5 on. Pure.
+/// Loads the web proxy's Lua filters and actions, which HAProxy supports from version 2.5 on. Pure.
 enum ProxyScripts {
     static let file: String = "filters.lua"
-    static let text: String = ProxyBodyLimit.script + ProxyLostAnswer.script
+    static let text: String =
+        ProxyBodyLimit.script + ProxyLostAnswer.script + ProxyForwardAuth.script + ProxyCompression.script
     // Environment variables for conditions in the configuration.
     static let hasFilters: String = "HIVEMIND_FILTERS"
     static let hasFiltersBefore3: String = "HIVEMIND_FILTERS_BEFORE_3"

@@ -54,10 +54,18 @@ public struct RouteInheritance {
         guard !places.isEmpty, row.spec.public != true, !isChallenge, !row.isUI else { return RouteAccess() }
         var result: RouteAccess = RouteAccess()
         for source in originals(of: row) + [parent(of: row.address)].compactMap(\.self) {
-            result = try result.filled(from: own(source)).filled(from: inherited(by: source))
+            var access: RouteAccess = try own(source).filled(from: inherited(by: source))
+            // Visitors must reach the pages of the login service before they have logged in.
+            if let login: ForwardAuth = access.forwardAuth, let service: ServiceRow = try view.service(behind: login),
+                row.leadsOnly(to: service), !source.leadsOnly(to: service)
+            {
+                access.forwardAuth = nil
+                if access.users == nil { access.usersFrom = nil }
+            }
+            result = result.filled(from: access)
         }
         result = result.filled(from: row.keptAccess ?? RouteAccess())
-        if row.spec.users != nil { (result.users, result.usersFrom) = (nil, nil) }
+        if row.spec.hasLogin { result.takeLogin(from: RouteAccess()) }
         if row.spec.allow != nil { (result.allow, result.allowFrom) = (nil, nil) }
         return result
     }
@@ -73,9 +81,9 @@ public struct RouteInheritance {
 
     private func own(_ row: WebRouteRow) throws -> RouteAccess {
         var result: RouteAccess = RouteAccess()
-        if let name = row.spec.users {
-            (result.users, result.usersFrom) = (try secret(named: name, in: row.namespace), row.address.description)
-        }
+        result.users = try row.spec.users.map { try secret(named: $0, in: row.namespace) }
+        result.forwardAuth = ForwardAuth(row.spec, in: row.namespace)
+        if row.spec.hasLogin { result.usersFrom = row.address.description }
         if let allow = row.spec.allow { (result.allow, result.allowFrom) = (allow, row.address.description) }
         return result
     }
@@ -110,9 +118,31 @@ public struct RouteInheritance {
     }
 }
 
+extension WebRouteRow {
+    fileprivate func leadsOnly(to service: ServiceRow) -> Bool {
+        spec.shares == nil && app == service.app && spec.service ?? spec.app == service.name
+    }
+}
+
 extension StateView {
+    /// Finds the service as DNS would for a container of the app.
+    public func service(behind login: ForwardAuth) throws -> ServiceRow? {
+        guard let location: ForwardAuth.Location = ForwardAuth.Location(login.url), !location.isHTTPS else {
+            return nil
+        }
+        for labels in location.fullNames(from: login.app) where (2...3).contains(labels.count) {
+            let app: ObjectKey = ObjectKey(namespace: labels[labels.count - 1], name: labels[labels.count - 2])
+            let all: [ServiceRow] = try services(of: app)
+            let isOnly: Bool = labels.count == 2 && all.count == 1
+            if let found: ServiceRow = all.first(where: { isOnly || $0.name == labels[0] }) { return found }
+        }
+        func hasAlias(_ service: ServiceRow) -> Bool { service.spec.aliases?.contains(location.host) == true }
+        return try services(of: login.app).first(where: hasAlias)
+            ?? services(namespace: login.app.namespace).first(where: hasAlias)
+    }
+
     /// By the namespace of each preview of a git source.
-    func productionApps() throws -> [String: ObjectKey] {
+    public func productionApps() throws -> [String: ObjectKey] {
         let rows: [Row] = try db.rows(
             """
             SELECT json_extract(preview.value, '$.app.namespace') AS preview, source.name AS name

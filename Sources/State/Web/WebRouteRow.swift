@@ -15,7 +15,8 @@ public struct WebRouteRow: Hashable, Sendable {
 
     /// An SQL condition for a row that has a login or an address list. From feature level 9 on.
     static let isProtected: String =
-        "coalesce(json_extract(spec, '$.users'), json_extract(spec, '$.allow'), kept_access) IS NOT NULL"
+        "coalesce(json_extract(spec, '$.users'), json_extract(spec, '$.forwardAuth'), json_extract(spec, '$.allow'), "
+        + "kept_access) IS NOT NULL"
 
     /// It was open before routes inherited their access, and inherits nothing until its spec sets `public`.
     public var staysPublic: Bool { keptAccess?.isOpen == true }

@@ -49,7 +49,7 @@ enum StoredWorkTable {
             report
         ),
         ("auto_update volume_backup_test volume_snapshot_failure", report),
-        ("docker-network docker-volume app_secret_marks", data),
+        ("docker-network docker-volume app_secret_marks release_origin", data),
         ("app_project", .limited(test: "Tests/Operations/apps/test_upload.py")),
         ("template_source template_part", .limited(test: "Tests/Operations/apps/slow_templates.py")),
     ]

@@ -37,6 +37,10 @@ public struct Context: Hashable, Codable, Sendable, CustomStringConvertible, Cus
     public var nextToken: String?
     /// Lets the client explain a rejected token after the cluster has forgotten the session.
     public var session: Session?
+    /// For an SSH context: other destinations that the user has typed, those of the cluster's nodes, and its ID.
+    public var servers: [String]?
+    public var nodes: [String]?
+    public var cluster: String?
 
     public init(name: String, addresses: [String], token: String? = nil, authority: String? = nil, digest: String) {
         self.name = name

@@ -13,7 +13,7 @@ package final class SSHSession: Sendable {
 
     /// Options on the command line override the user's configuration.
     private static let options: [String] = [
-        "BatchMode=yes", "StrictHostKeyChecking=yes", "ConnectTimeout=20", "ServerAliveInterval=10",
+        "BatchMode=yes", "StrictHostKeyChecking=yes", "ServerAliveInterval=10",
         "ServerAliveCountMax=3", "LogLevel=ERROR", "RemoteCommand=none", "PermitLocalCommand=no",
     ]
 
@@ -43,7 +43,9 @@ package final class SSHSession: Sendable {
     private let errorOutput: Mutex<[UInt8]> = Mutex([])
 
     /// - Parameter forward: the argument of `ssh -L`.
-    package init(_ destination: SSHDestination, script: String, forward: String? = nil) async throws {
+    package init(_ destination: SSHDestination, script: String, forward: String? = nil, connectSeconds: Int = 20)
+        async throws
+    {
         var (data, text): ([Int32], [Int32]) = ([-1, -1], [-1, -1])
         defer { for end in data + text where end >= 0 { close(end) } }
         guard StreamSocket.openPair(&data), StreamSocket.openPair(&text) else { throw Self.systemError("start ssh") }
@@ -53,8 +55,12 @@ package final class SSHSession: Sendable {
             ?? ["-o", "ClearAllForwardings=yes"]
         let settings: [String] = Self.options.flatMap { ["-o", $0] }
         // In a session of its own, `ssh` survives the Ctrl-C that a command handles. It exits when its input ends.
+        let command: [String] =
+            Laptop.current?.sshCommand(to: destination, mode: forward ?? "shell")
+            ?? ["ssh", "-T", "-o", "ConnectTimeout=\(connectSeconds)"] + settings + forwarding + destination.arguments
+            + ["sh"]
         let start: ProgramStart = ProgramStart(
-            "ssh", ["-T"] + settings + forwarding + destination.arguments + ["sh"], environment: nil,
+            command[0], Array(command.dropFirst()), environment: nil,
             files: [0: .open(data[1]), 1: .open(data[1]), 2: .open(text[1])], company: .session)
         do { pid = try start.begin() } catch {
             throw CLIError(.general, "cannot run `ssh`: \(error)", hint: "install OpenSSH: apt install openssh-client")

@@ -13,12 +13,15 @@ package struct SSHSettings: Sendable {
     /// Blocks for a moment, and connects to nothing.
     package init(_ destination: SSHDestination) {
         self.destination = destination
-        for line in Self.lines("ssh", ["-G"] + destination.arguments) {
+        let command: [String] =
+            Laptop.current?.sshCommand(to: destination, mode: "settings") ?? ["ssh", "-G"] + destination.arguments
+        for line in Self.lines(command[0], Array(command.dropFirst())) {
             let words: [Substring] = line.split(separator: " ", maxSplits: 1)
             if words.count == 2 { values[String(words[0])] = String(words[1]) }
         }
     }
 
+    var user: String? { values["user"] }
     package var port: UInt16 { values["port"].flatMap { UInt16($0) } ?? destination.port ?? 22 }
 
     /// The address that `ssh` connects to. Blocks for a DNS lookup.
@@ -35,7 +38,8 @@ package struct SSHSettings: Sendable {
     /// `accept-new`, or can be asked. No such command accepts a key that has changed.
     package func commandToAddHostKey(canAsk: Bool) -> [String]? {
         let policy: String? = values["stricthostkeychecking"]
-        guard policy == "accept-new" || (canAsk && policy != "true") else { return nil }
+        // The launcher has already let `ssh` ask.
+        guard Laptop.current == nil, policy == "accept-new" || (canAsk && policy != "true") else { return nil }
         let choice: String = policy == "accept-new" ? "BatchMode=yes" : "StrictHostKeyChecking=ask"
         let options: [String] = [
             choice, "NumberOfPasswordPrompts=0", "ConnectTimeout=20", "ServerAliveInterval=10", "RemoteCommand=none",

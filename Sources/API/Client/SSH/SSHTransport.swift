@@ -6,20 +6,10 @@ package struct SSHTransport: Transport {
     private typealias Bytes = AsyncThrowingStream<[UInt8], any Error>
 
     private let destination: SSHDestination
+    private let connectSeconds: Int
 
-    /// The name of the context that has the destination.
-    private let context: String?
-
-    package init(_ destination: SSHDestination, context: String? = nil) {
-        (self.destination, self.context) = (destination, context)
-    }
-
-    /// Nil for a context that uses the API's port.
-    package static func of(_ context: Context) -> (any Transport)? {
-        guard let text = context.sshDestination else { return nil }
-        do { return SSHTransport(try SSHDestination(text), context: context.name) } catch {
-            return ClosedTransport(error: error)
-        }
+    package init(_ destination: SSHDestination, connectSeconds: Int = 20) {
+        (self.destination, self.connectSeconds) = (destination, connectSeconds)
     }
 
     package func send(_ request: APIRequest) async throws -> APIReply {
@@ -40,16 +30,8 @@ package struct SSHTransport: Transport {
         return Bytes { try await reader.next() }
     }
 
-    /// No other server is tried unasked, because it may belong to another cluster by now.
     private func openTunnel() async throws -> SSHTunnel {
-        do { return try await Tunnels.shared.tunnel(to: destination) } catch var error as CLIError
-            where error.code == nil && [.connection, .timeout].contains(error.exit)
-        {
-            guard let context else { throw error }
-            let switching: String = "hivemind context create \(context) --ssh USER@HOST"
-            error.hint = (error.hint ?? "") + "; if that server is down, use another node: \(switching)"
-            throw error
-        }
+        try await Tunnels.shared.tunnel(to: destination, connectSeconds: connectSeconds)
     }
 
     private func relayError(_ reply: APIReply, _ tunnel: SSHTunnel) -> CLIError? {
@@ -113,7 +95,7 @@ private actor Tunnels {
     private var opening: Set<SSHDestination> = []
     private var failures: [SSHDestination: CLIError] = [:]
 
-    func tunnel(to destination: SSHDestination) async throws -> SSHTunnel {
+    func tunnel(to destination: SSHDestination, connectSeconds: Int) async throws -> SSHTunnel {
         let waits: Bool = opening.contains(destination)
         while opening.contains(destination) { try await Task.sleep(for: .milliseconds(5)) }
         if let tunnel = tunnels[destination], tunnel.isOpen { return tunnel }
@@ -122,7 +104,7 @@ private actor Tunnels {
         opening.insert(destination)
         defer { opening.remove(destination) }
         do {
-            let tunnel: SSHTunnel = try await SSHTunnel.open(destination)
+            let tunnel: SSHTunnel = try await SSHTunnel.open(destination, connectSeconds: connectSeconds)
             tunnels[destination] = tunnel
             failures[destination] = nil
             return tunnel

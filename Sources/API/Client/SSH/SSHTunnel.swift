@@ -44,8 +44,8 @@ final class SSHTunnel: Sendable {
 
     var isOpen: Bool { !isStopped.load(ordering: .acquiring) && !session.hasEnded }
 
-    static func open(_ destination: SSHDestination) async throws -> SSHTunnel {
-        let session: SSHSession = try await SSHSession(destination, script: script)
+    static func open(_ destination: SSHDestination, connectSeconds: Int) async throws -> SSHTunnel {
+        let session: SSHSession = try await SSHSession(destination, script: script, connectSeconds: connectSeconds)
         let greeting: String = try await session.next()
         let remote: String = String(greeting.drop { $0 != " " }.dropFirst())
         let directory: String = try privateDirectory()

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
 
-/// Both functions return a descriptor, or `errno` negated.
+/// `connected` and `listening` return a descriptor, or `errno` negated.
 enum UnixSocket {
     static func connected(to path: String) -> Int32 {
         open(path) { (socket: Int32, address: UnsafePointer<sockaddr>, size: socklen_t) -> Bool in
@@ -10,6 +10,12 @@ enum UnixSocket {
             setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
             return connect(socket, address, size) == 0
         }
+    }
+
+    /// For a stream whose reader may be slow.
+    static func removeTimeout(of socket: Int32) {
+        var none: timeval = timeval()
+        setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &none, socklen_t(MemoryLayout<timeval>.size))
     }
 
     static func listening(at path: String) -> Int32 {

@@ -61,7 +61,10 @@ public struct DeployLoss: Hashable, Codable, Sendable {
             for before in service.routes ?? [] {
                 guard let after: WebRouteSpec = routes.first(where: { $0.address == before.address })?.spec
                 else { continue }
-                if before.spec.users != after.users, after.users == nil || before.keepsUsers == true {
+                let (was, isOpen): (WebRouteSpec, Bool) = (before.spec, !after.hasLogin)
+                if was.users != after.users && (isOpen || before.keepsUsers == true)
+                    || was.forwardAuth != after.forwardAuth && (isOpen || before.keepsForwardAuth == true)
+                {
                     losses.append(DeployLoss(.route, service, before.address, "loses the login of \(before.address)"))
                 }
                 if before.spec.allow != after.allow, after.allow == nil || before.keepsAllow == true {

@@ -28,6 +28,8 @@ public struct ReleaseView: Hashable, Codable, Sendable {
     public var commit: String?
     /// The first line of that commit's message.
     public var subject: String?
+    /// The namespace whose images it has taken.
+    public var imagesFrom: String?
     /// The image of the service that takes the app's requests. `image` may be that of its database.
     public var mainImage: String?
     public var createdAt: Timestamp

@@ -34,6 +34,12 @@ public struct PutAppRequest: Hashable, Codable, Sendable {
     /// The variables that the project uses without a default, and that are unset. The deploy is rejected if that would
     /// empty a value of the app.
     public var unset: [UnsetVariable]?
+    /// A namespace. The named services, or else all, get the images that the app runs there.
+    public var imagesFrom: String?
+    /// With `imagesFrom`: the images that the project would build, and that the other namespace must therefore have.
+    public var unbuilt: [String]?
+    /// The git commit that is deployed, for the history.
+    public var commit: String?
 
     public init(services: [ServiceSpec], given: [String: String]? = nil, canary: String? = nil) {
         self.services = services

@@ -32,6 +32,8 @@ package struct SourceSettings: Hashable, Codable, Sendable {
     package var branch: String?
     /// A Compose file or its directory, relative to the repository.
     package var path: String?
+    /// As for `up --environment`; it must be the namespace. Previews do not use its files.
+    package var environment: String?
     /// Routes in addition to those of the Compose file, as `DOMAIN[=SERVICE[:PORT]]`.
     package var domains: [String]?
     package var interval: String?

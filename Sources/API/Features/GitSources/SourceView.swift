@@ -77,6 +77,8 @@ package struct SourceView: Hashable, Codable, Sendable {
     /// The names of the stored variables. Nil in a list, and while they cannot be decrypted.
     package var variables: [String]?
     package var previewVariables: [String]?
+    /// Those of `variables` that previews do not have.
+    package var missingPreviewVariables: [String]?
     /// Each `set` and `sync` raises it. The result is known once `observedRevision` has reached it.
     package var revision: Int = 0
     package var observedRevision: Int = 0

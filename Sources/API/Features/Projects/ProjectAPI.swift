@@ -10,7 +10,7 @@ package enum ProjectAPI {
     package static let put = Endpoint<RawBody, AppView>(
         .put, "/v1/apps/{name}/project", access: .write(.app), group: .apps,
         summary: "Deploy a Compose file, or an archive of a project's folder",
-        query: ["dry_run", "plan", "file", "profile", "env", "domain", "inputs"],
+        query: ["dry_run", "plan", "file", "profile", "env", "environment", "domain", "inputs"],
         bodyType: "application/x-tar, application/yaml",
         statuses: [200, 202])
     /// The files may contain passwords, so reading them takes the permission that can mount any secret.

@@ -45,6 +45,8 @@ package struct ProjectJob: Codable, Sendable {
     package var profiles: [String] = []
     /// Like the variables of a shell, these override `.env`.
     package var variables: [String: String] = [:]
+    /// As for `up --environment`.
+    package var environment: String?
     /// Added to the project's `.env`.
     package var env: Secret?
     /// For a commit: its ID, and the ways in which its files differ from those of the user.
@@ -71,10 +73,20 @@ package struct ProjectJob: Codable, Sendable {
         (self.app, self.origin, self.directory) = (app, origin, directory)
     }
 
+    /// An app that was deployed as an environment stays one.
+    package var environmentName: String? { environment ?? cluster.services.environment }
     package var upload: String { "\(directory)/upload" }
     package var folder: String { "\(directory)/repository" }
     /// The first part of the names of a preview's images.
     package var imagePrefix: String { "\(Self.imagePrefix)\(app.namespace)/\(app.name)/" }
+
+    package static func check(environment: String?, in namespace: String) throws(Problem) {
+        guard let environment, environment != namespace else { return }
+        throw Problem(
+            .badRequest, "environment \(Validation.shown(environment)) cannot be in namespace `\(namespace)`",
+            hint: "an environment is a namespace: give both the same name"
+        ).at("environment")
+    }
 
     /// Names some files in a note.
     package static func list(_ paths: [String]) -> String {

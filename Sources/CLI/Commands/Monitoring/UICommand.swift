@@ -27,7 +27,7 @@ package struct UICommand: AsyncParsableCommand {
         name: .customLong("public"), inversion: .prefixedNo,
         help: "Always, or never, link to https://hivemind.DOMAIN.")
     var isPublic: Bool?
-    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup package var global: GlobalOptions
 
     package init() {}
 
@@ -41,8 +41,12 @@ package struct UICommand: AsyncParsableCommand {
     }
 
     private func open(_ url: String, _ output: Output) {
-        guard !noOpen, output.terminal.isOutputTTY, !output.format.isForPrograms,
-            output.terminal.environment("DISPLAY") != nil || output.terminal.environment("WAYLAND_DISPLAY") != nil
+        guard !noOpen, output.terminal.isOutputTTY, !output.format.isForPrograms else { return }
+        if let laptop: Laptop = Laptop.current {
+            let _: Bool? = try? laptop.ask("browse", [url])
+            return
+        }
+        guard output.terminal.environment("DISPLAY") != nil || output.terminal.environment("WAYLAND_DISPLAY") != nil
         else { return }
         // Where there is none, the link is there to be copied.
         _ = try? ChildProgram.run(["xdg-open", url])

@@ -14,6 +14,7 @@ struct UIForward {
             link.hasPrefix("http://"),
             let port = host.split(separator: ":").last.flatMap({ UInt16($0) })
         else { return nil }
+        // The link belongs to the node that has answered, which the context has just saved.
         destination = try SSHDestination(text)
         forward = "127.0.0.1:\(port):127.0.0.1:\(port)"
     }

@@ -75,6 +75,19 @@ struct Hivemind: AsyncParsableCommand {
         ]
     )
 
+    static func start(_ arguments: [String], on given: Terminal, isManager: Bool = false) async -> Int32 {
+        var terminal: Terminal = given
+        terminal.remote = { (context: Context) -> any Transport in
+            SSHContextTransport(context, file: ContextFile(given), note: given.note) ?? RemoteTransport(context)
+        }
+        defer { fflush(nil) }
+        return await Plugins.$commands.withValue(Plugins.Commands { PluginLaunch.isBuiltIn($0) }) {
+            await Terminal.$current.withValue(terminal) {
+                await (isManager ? executeAsManager(arguments) : execute(arguments))
+            }
+        }
+    }
+
     /// Runs a command line in the words of model managers.
     static func executeAsManager(_ arguments: [String]) async -> Int32 {
         if arguments.first == ManagerCompletion.request {
@@ -219,6 +232,12 @@ package func runClientProgram() async -> Never {
         SSHRelay.run(socket: arguments[1])
         _exit(0)
     }
+    if arguments.first == Laptop.verb, (4...5).contains(arguments.count) {
+        do { _exit(try await LauncherSession.run(Array(arguments.dropFirst()))) } catch {
+            _exit(Terminal.current.report(error as? CLIError ?? CLIError(.general, "\(error)")))
+        }
+    }
+    if arguments.count == 2, arguments[0] == SSHRelay.dockerVerb { _exit(SSHRelay.dial(socket: arguments[1])) }
     let isManager = ManagerName.isMeant(by: CommandLine.arguments.first ?? "")
     if !isManager, arguments.first == "daemon", (try? DaemonCommand.parse(Array(arguments.dropFirst()))) != nil {
         do { try DaemonProgram.exec(arguments) } catch { _exit(Terminal.current.report(error)) }
@@ -233,13 +252,5 @@ package func runClientProgram() async -> Never {
     } else if case .context? = try? Target.chosen(socket: nil, context: nil, Terminal.current) {
         HTTPClient.prepare()
     }
-    var terminal: Terminal = Terminal.current
-    terminal.remote = { (context: Context) -> any Transport in SSHTransport.of(context) ?? RemoteTransport(context) }
-    let status: Int32 = await Plugins.$commands.withValue(Plugins.Commands { PluginLaunch.isBuiltIn($0) }) {
-        await Terminal.$current.withValue(terminal) {
-            await (isManager ? Hivemind.executeAsManager(arguments) : Hivemind.execute(arguments))
-        }
-    }
-    fflush(nil)
-    _exit(status)
+    _exit(await Hivemind.start(arguments, on: Terminal.current, isManager: isManager))
 }

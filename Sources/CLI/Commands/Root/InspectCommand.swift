@@ -22,9 +22,9 @@ struct InspectCommand: AsyncParsableCommand {
             """)
 
     @Argument(help: "Names or IDs of the objects.", completion: .custom(completeAnything)) var names: [String]
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         try await EachOf.show(names, try global.result()) { try await show($0) }

@@ -57,11 +57,6 @@ struct ServerOptions {
                 throw CLIError.usage(
                     "\(chosen) uses SSH, which takes no token or certificate", hint: "add --server https://HOST:4483")
             }
-            // SSH reaches the node's socket, which ignores tokens.
-            guard chosen.sshDestination == nil else {
-                throw CLIError.usage(
-                    "\(chosen) connects over SSH and takes no token", hint: "add --server https://HOST:4483")
-            }
             context = chosen
         } else {
             // The local socket ignores tokens, so the command would run with full permissions.

@@ -11,7 +11,7 @@ struct VersionCommand: AsyncParsableCommand {
         commandName: "version", abstract: "Show the CLI and daemon versions.",
         discussion: "With -o json, yaml or name, prints only the daemon's version.\n\nExample:\n  hivemind version")
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()

@@ -175,7 +175,7 @@ package struct ServiceOptions: ParsableArguments {
             throw CLIError.usage("--image is required", hint: "add --image, such as --image nginx:1.27")
         }
         let replicas = try checkedReplicas()
-        let directory = terminal.workingDirectory
+        let directory = Laptop.shown(terminal.workingDirectory)
         let ports: [PortSpec] = try PortParser.ports(of: port + docker.publish)
         var made = ServiceSpec(
             name: name,

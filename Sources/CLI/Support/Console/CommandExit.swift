@@ -21,7 +21,8 @@ extension Terminal {
     }
 
     /// Prints the error with its hint and returns its exit code.
-    package func report(_ error: CLIError) -> Int32 {
+    package func report(_ given: CLIError) -> Int32 {
+        let error: CLIError = explained(given)
         let color = usesErrorColor
         note("\(Paint.bad.applied(to: "error:", color)) \(indented(error.message))")
         if let hint = error.hint { note("\(Paint.dim.applied(to: "hint:", color)) \(indented(hint))") }

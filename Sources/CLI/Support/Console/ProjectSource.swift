@@ -11,11 +11,12 @@ package struct ProjectSource: Sendable {
     package var namedServices: [String]
     package var isForNames: Bool
     package var projectDirectory: String?
+    package var environment: String?
 
     package init(
         files: [String] = [], environmentFiles: [String] = [], profiles: [String] = [], name: String? = nil,
         directory: String? = nil, namedServices: [String] = [], isForNames: Bool = false,
-        projectDirectory: String? = nil
+        projectDirectory: String? = nil, environment: String? = nil
     ) {
         self.files = files
         self.environmentFiles = environmentFiles
@@ -25,5 +26,6 @@ package struct ProjectSource: Sendable {
         self.namedServices = namedServices
         self.isForNames = isForNames
         self.projectDirectory = projectDirectory
+        self.environment = environment
     }
 }

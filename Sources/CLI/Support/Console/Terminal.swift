@@ -69,6 +69,9 @@ package struct Terminal: Sendable {
     package var homeDirectory: @Sendable (_ user: String) -> String?
     /// Whether clients refuse to write to a cluster that is too old.
     package var checksClusterVersion: Bool = true
+    /// Behind the launcher: translates a path that the user has typed, and explains an error.
+    package var laptopPath: (@Sendable (String) -> String)?
+    package var explained: @Sendable (CLIError) -> CLIError = { $0 }
 
     package init(
         isOutputTTY: Bool, isErrorTTY: Bool, isInputTTY: Bool, width: Int,
@@ -160,7 +163,8 @@ package struct Terminal: Sendable {
 
     /// Resolves a path against the working directory.
     package func absolutePath(_ path: String) -> String {
-        path.hasPrefix("/") ? path : AbsolutePath.normalized("\(workingDirectory)/\(path)")
+        let path: String = laptopPath?(path) ?? path
+        return path.hasPrefix("/") ? path : AbsolutePath.normalized("\(workingDirectory)/\(path)")
     }
 
     /// The variable `name`, nil when unset or empty.

@@ -36,6 +36,12 @@ package struct Releases: Sendable {
             var failedTasks: [(place: Int, task: TaskID)] = []
             func add(_ row: ReleaseRow, after previous: ReleaseRow?) throws {
                 var view = try Self.view(row, of: key, after: previous, isCurrent: views.isEmpty)
+                let origin: ReleaseOrigin? = try ReleaseOrigin.of(row, in: key.namespace, state)
+                (view.commit, view.imagesFrom) = (origin?.commit, origin?.imagesFrom)
+                if let from: String = origin?.imagesFrom {
+                    let number: String = origin?.imagesRelease.map { " (release \($0))" } ?? ""
+                    view.changes = ["images from \(from)\(number)"] + (view.changes ?? [])
+                }
                 if withSpecs { view.services = row.services }
                 if let guide, row.rollout?.id == guide.rollout, row.rollout?.state == .running {
                     (view.canary, view.rest) = (guide.canary?.description, guide.rest)

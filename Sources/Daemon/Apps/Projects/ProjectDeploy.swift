@@ -118,6 +118,7 @@ package struct ProjectDeploy: Sendable {
         }
         if !builds.isEmpty { try await afterBuilds() }
         try await beforeApply()
+        if job.origin == .commit { project.request.commit = job.revision }
         let (request, app): (PutAppRequest, ObjectKey) = (Self.request(project), job.app)
         let written: Written<AppView> = try await (authority ?? Authority.required()).perform {
             try await Deployer(backend).apply(request, for: app, options)

@@ -24,6 +24,8 @@ enum ProjectUpload {
         let origin: ProjectJob.Origin = try origin(of: request.headers[.contentType])
         var job: ProjectJob = ProjectJob(app: try request.key("app"), origin: origin, directory: "")
         job.paths = try request.values("file")
+        job.environment = request.query["environment"]
+        try ProjectJob.check(environment: job.environment, in: job.app.namespace)
         job.domains = try request.values("domain")
         try Problem.at("domain", ProjectDomain.all(job.domains))
         job.profiles = try request.values("profile").flatMap { $0.split(separator: ",").map(String.init) }

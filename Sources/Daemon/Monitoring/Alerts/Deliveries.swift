@@ -87,18 +87,20 @@ final class Deliveries: Sendable {
 
     /// Each target hears of a beginning once, and of an end only when it took the beginning.
     /// - Parameter incidents: a cause is sent with its consequences, which wait while it lasts.
+    /// - Parameter namespaces: their alerts count as told, so their ends are not sent either.
     /// - Parameter told: what the state knows of that.
     /// - Returns: what the state is to note; nil when nothing is new.
     func tell(
         _ alerts: [AlertRow], _ incidents: Incidents = Incidents(), told: [ToldAlert], to targets: [NotifyTargetRow],
-        now: Timestamp, by send: @escaping Send
+        muting namespaces: Set<String> = [], now: Timestamp, by send: @escaping Send
     ) async -> ChangeAlerts? {
         let due = alerts.filter { Self.isDue($0, now: now) && !incidents.holdsBack($0, now: now) }
         guard !due.isEmpty else { return nil }
+        let wanted: [AlertRow] = due.filter { !namespaces.contains($0.alert.namespace) }
         let rounds = await withTaskGroup(of: Round.self) { group -> [Round] in
             for target in targets where target.topics.contains(.alerts) {
                 let own = told.filter { $0.target == target.name }
-                group.addTask { await self.tellOne(due, incidents, told: own, to: target, now: now, by: send) }
+                group.addTask { await self.tellOne(wanted, incidents, told: own, to: target, now: now, by: send) }
             }
             var rounds: [Round] = []
             for await round in group { rounds.append(round) }

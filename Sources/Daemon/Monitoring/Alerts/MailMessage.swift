@@ -42,6 +42,7 @@ package struct MailMessage: Hashable, Sendable {
             body += "Finished:   \(Self.readable(job.endedAt))\n"
             id = StableHash.of("\(message.event) \(job.namespace)/\(job.id)".utf8)
         }
+        if let place: MessagePlace = message.place { body += "\n\(place.line)\n" }
     }
 
     /// `2026-03-01 12:30:05 UTC`

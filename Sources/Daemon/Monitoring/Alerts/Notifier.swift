@@ -59,6 +59,7 @@ package final class Notifier: Sendable {
         /// `alert.began` or `alert.ended`; `job.completed`, `job.failed` or `job.cancelled`
         package var event: String
         package var subject: Subject
+        var place: MessagePlace?
 
         package init(event: String, alert: AlertView) {
             self.event = event
@@ -70,11 +71,14 @@ package final class Notifier: Sendable {
             subject = .job(job)
         }
 
-        private enum CodingKeys: String, CodingKey { case event, alert, job }
+        private enum CodingKeys: String, CodingKey { case event, alert, job, cluster, environment, url }
 
         package func encode(to encoder: any Encoder) throws {
             var container = encoder.container(keyedBy: CodingKeys.self)
             try container.encode(event, forKey: .event)
+            try container.encode(place?.cluster, forKey: .cluster)
+            try container.encode(place?.environment, forKey: .environment)
+            try container.encode(place?.url, forKey: .url)
             switch subject {
             case .alert(let alert): try container.encode(alert, forKey: .alert)
             case .job(let job): try container.encode(job, forKey: .job)
@@ -84,13 +88,15 @@ package final class Notifier: Sendable {
 
     /// - Returns: what the state is to note; nil when nothing is new.
     func tellOfAlerts(now: Timestamp) async throws -> ChangeAlerts? {
-        let (alerts, told, targets, incidents) = try await state.read { view in
+        let (alerts, told, targets, incidents, previews) = try await state.read { view in
             let alerts: [AlertRow] = try view.alerts()
             let hasNews: Bool = alerts.contains { $0.endedAt == nil && !$0.isTold }
             let incidents: Incidents = hasNews ? try Incidents(alerts, view) : Incidents()
-            return (alerts, try view.toldAlerts(), try view.notifyTargets(), incidents)
+            let previews: Set<String> = hasNews ? Set(try view.productionApps().keys) : []
+            return (alerts, try view.toldAlerts(), try view.notifyTargets(), incidents, previews)
         }
-        return await deliveries.tell(alerts, incidents, told: told, to: targets, now: now) { message, target in
+        return await deliveries.tell(alerts, incidents, told: told, to: targets, muting: previews, now: now) {
+            message, target in
             _ = try await self.send(message, to: target)
         }
     }
@@ -98,6 +104,11 @@ package final class Notifier: Sendable {
     /// - Returns: the last one that needs no other word; nil when there is none.
     func tell(_ ends: [JobEnd], to target: NotifyTargetRow) async -> JobEndPlace? {
         await deliveries.tell(ends, to: target, now: Clock.now()) { message, target in
+            if case .job(let job) = message.subject,
+                try await self.state.read({ try $0.productionApps()[job.namespace] }) != nil
+            {
+                return
+            }
             _ = try await self.send(message, to: target)
         }
     }
@@ -159,7 +170,9 @@ package final class Notifier: Sendable {
 
     /// - Parameter address: what the target has sealed. Whoever names a new one may ask a node that opens none.
     /// - Throws: `Deliveries.Refusal` for a status that says no, else `Problem`.
-    private func send(_ message: Message, to target: NotifyTargetRow, at address: Secret) async throws -> Answer {
+    private func send(_ bare: Message, to target: NotifyTargetRow, at address: Secret) async throws -> Answer {
+        var message: Message = bare
+        message.place = try await state.read { try MessagePlace(of: bare.subject, $0) }
         let body: [UInt8]
         switch target.kind {
         case .mail:
@@ -196,13 +209,16 @@ package final class Notifier: Sendable {
 extension Notifier.Message {
     /// Slack reads `<…>` as a link or a mention, such as `<!channel>`.
     var slackText: String {
-        line.replacingBytes("&", with: "&amp;").replacingBytes("<", with: "&lt;").replacingBytes(">", with: "&gt;")
+        (line + (place.map { "\n\($0.line)" } ?? "")).replacingBytes("&", with: "&amp;").replacingBytes(
+            "<", with: "&lt;"
+        ).replacingBytes(">", with: "&gt;")
     }
 
     /// For a channel in which people write. It may have a second one with what helps.
     var line: String {
         switch subject {
         case .alert(let alert):
+            guard event != "alert.test" else { return alert.message }
             guard event != "alert.ended" else { return "✅ resolved: \(alert.message)" }
             let affects: String? = alert.affects.map { "Affects \($0.summary())" }
             return (["⚠️ \(alert.message)", affects, alert.hint].compactMap(\.self) + alert.consequenceLines)

@@ -27,6 +27,9 @@ static const unsigned char file_apps_apps_js[] = {
 static const unsigned char file_apps_autoscale_js[] = {
 #embed "Assets/apps/autoscale.js"
 };
+static const unsigned char file_apps_environments_js[] = {
+#embed "Assets/apps/environments.js"
+};
 static const unsigned char file_apps_helm_js[] = {
 #embed "Assets/apps/helm.js"
 };
@@ -290,6 +293,7 @@ static const struct page_file files[] = {
     FILE_OF("apps/app.js", file_apps_app_js),
     FILE_OF("apps/apps.js", file_apps_apps_js),
     FILE_OF("apps/autoscale.js", file_apps_autoscale_js),
+    FILE_OF("apps/environments.js", file_apps_environments_js),
     FILE_OF("apps/helm.js", file_apps_helm_js),
     FILE_OF("apps/jobs.js", file_apps_jobs_js),
     FILE_OF("apps/project.js", file_apps_project_js),

@@ -10,6 +10,8 @@ struct Completion {
     var namedServices: [String] = []
     var isForNames = false
     var isForShowing = false
+    /// `.env.NAME` of `--environment`.
+    var environmentVariables: String?
     /// As the loader has them.
     var extending: [String: Place] = [:]
     var included: [[String]: String] = [:]

@@ -5,7 +5,15 @@ extension Completion {
     mutating func fold(_ service: Value, _ trail: Trail, _ access: FileAccess) throws(ComposeError) -> Value {
         guard service["env_file"] != nil || service["label_file"] != nil else { return service }
         var service = service
-        if let files = service["env_file"]?.list {
+        if var files = service["env_file"]?.list {
+            // A service that gets all of `.env` would otherwise keep the values that the environment overrides.
+            let usual: String = PathText.absolute(".env", from: directory)
+            if let environmentVariables, let index: Int = files.firstIndex(where: { $0["path"]?.text == usual }) {
+                files.insert(files[index], at: index + 1)
+                files[index + 1][key: "path"] = Value(.text(environmentVariables), at: files[index].place)
+                // The environment's file may be the only one.
+                files[index][key: "required"] = Value(.bool(false), at: files[index].place)
+            }
             let own = service["environment"]?.map ?? Mapping()
             let trail = trail.then("env_file")
             var folded = Mapping()

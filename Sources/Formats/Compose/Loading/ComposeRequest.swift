@@ -7,6 +7,8 @@ public struct ComposeRequest: Sendable {
     public var files: [String] = []
     /// `--env-file`, instead of the `.env` in the project directory.
     public var environmentFiles: [String] = []
+    /// `--environment`: adds `compose.NAME.yaml` and `.env.NAME` if they exist.
+    public var environmentName: String?
     /// `--profile`; `*` is all of them. With none, `COMPOSE_PROFILES` counts.
     public var profiles: [String] = []
     /// `-p`.
@@ -40,6 +42,7 @@ public struct ComposeRequest: Sendable {
         let given = environmentFiles.isEmpty ? split(variables["COMPOSE_ENV_FILES"], at: ",") : environmentFiles
         let usesDefault = given.isEmpty && !variables.isOn("COMPOSE_DISABLE_ENV_FILE")
 
+        let shell: [String: String] = variables.values
         var paths = files.map(absolute)
         let first = directory(of: paths)
         try variables.add(given.map(absolute), access, &findings)
@@ -57,13 +60,23 @@ public struct ComposeRequest: Sendable {
         }
         let directory = directory(of: paths)
         if usesDefault, directory != first { try variables.addDefault(in: directory, access, &findings) }
+        var own: (compose: String?, variables: String?) = (nil, nil)
+        if let environmentName { own = ProjectFiles.find(ofEnvironment: environmentName, in: directory, access) }
+        if let file: String = own.compose, !paths.contains(file) { paths.append(file) }
+        if let file: String = own.variables {
+            // It overrides `.env` and can use its variables. The shell and `--env-file` override it.
+            try variables.add([file], access, &findings, keeping: usesDefault ? shell : variables.values)
+        }
 
         let documents = try paths.map { path throws(ComposeError) in try Documents(access.text(path), file: path) }
         let name = try name(documents, variables, directory)
         variables["COMPOSE_PROJECT_NAME"] = name
         var loader = ModelLoader(access: access, home: variables["HOME"], findings: findings)
+        loader.environmentFile = own.compose
         do throws(ComposeError) {
-            var project: Project = try complete(documents, named: name, in: directory, variables, &loader)
+            var project: Project = try complete(
+                documents, named: name, in: directory, variables, own.variables, &loader)
+            (project.origin.environment, project.origin.environmentFile) = (environmentName, own.compose)
             (project.origin.composeFiles, project.origin.variableFiles) = (paths, variables.files)
             project.origin.values = variables.values
             return project
@@ -76,10 +89,11 @@ public struct ComposeRequest: Sendable {
 
     private func complete(
         _ documents: [Documents], named name: String, in directory: String, _ variables: ProjectVariables,
-        _ loader: inout ModelLoader
+        _ ownVariables: String?, _ loader: inout ModelLoader
     ) throws(ComposeError) -> Project {
         let model = try loader.load(documents, ModelLoader.Scope(directory: directory, variables: variables))
         var completion = Completion(name: name, directory: directory, variables: variables, findings: loader.findings)
+        completion.environmentVariables = ownVariables
         completion.namedServices = namedServices
         completion.isForNames = isForNames
         completion.isForShowing = isForShowing

@@ -29,6 +29,23 @@ enum Merge {
         }
     }
 
+    /// An environment that sets its routes must not lose the migration or the database beside them. So each key of its
+    /// `x-hivemind` replaces only that key.
+    static func keepingExtensions(of base: Value, in over: Value) -> Value {
+        let key: String = "x-hivemind"
+        var result: Value = over
+        if let old: Value = base[key], let new: Value = over[key], new.tag == .none {
+            result[key: key] = maps(old, new, replacing: true) { _ in .text }
+        }
+        for section in ["services", "volumes"] {
+            for (name, entry) in over[section]?.map?.entries ?? [] where entry.tag == .none && entry[key] != nil {
+                guard let old: Value = base[section]?[name] else { continue }
+                result[key: section]?[key: name] = keepingExtensions(of: old, in: entry)
+            }
+        }
+        return result
+    }
+
     private static func fields(_ base: Value, _ over: Value, _ keys: Keys) -> Value {
         guard var map = base.map, let other = over.map else { return over }
         for (name, value) in other.entries {

@@ -22,6 +22,8 @@ struct ModelLoader {
     var extending: [String: Place] = [:]
     /// Variables that secrets and configs of included projects are made of, by section, name and variable.
     var included: [[String]: String] = [:]
+    /// `compose.NAME.yaml` of `--environment`.
+    var environmentFile: String?
     private var filesRead = 0
     /// The total size of the files that `include` and `extends` have named.
     private var opened: (written: Int, expanded: Int) = (0, 0)
@@ -48,6 +50,7 @@ struct ModelLoader {
             if let services = part["services"]?.map {
                 part[key: "services"]?.content = .map(try extend(services, file: file, scope))
             }
+            if file == environmentFile { part = Merge.keepingExtensions(of: model, in: part) }
             model = Merge.merge(model, with: part, as: .keys(Schema.file))
         }
         return withBuildDefaults(model, scope.directory)

@@ -27,6 +27,11 @@ enum ProjectFiles {
         }
     }
 
+    static func find(ofEnvironment name: String, in directory: String, _ files: FileAccess) -> (String?, String?) {
+        let own: [String] = names.map { $0.replacing(".y", with: ".\(name).y") }
+        return (existing(own, in: directory, files).first, existing([".env.\(name)"], in: directory, files).first)
+    }
+
     private static func existing(_ names: [String], in directory: String, _ files: FileAccess) -> [String] {
         names.map { PathText.absolute($0, from: directory) }.filter { files.kind($0) == .file }
     }

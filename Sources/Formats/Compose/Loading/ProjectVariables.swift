@@ -15,8 +15,12 @@ struct ProjectVariables {
     }
 
     /// Adds what is not set yet.
-    mutating func add(_ paths: [String], _ files: FileAccess, _ findings: inout Findings) throws(ComposeError) {
-        var added: [String: String] = [:]
+    /// - Parameter fixed: if given, only these values stay, and the files override all others.
+    mutating func add(
+        _ paths: [String], _ files: FileAccess, _ findings: inout Findings, keeping fixed: [String: String]? = nil
+    ) throws(ComposeError) {
+        var added: [String: String] = fixed == nil ? [:] : values
+        values = fixed ?? values
         self.files += paths
         for path in paths {
             let (outside, before) = (values, added)

@@ -32,6 +32,9 @@ extension Project {
         /// The files that were read for variables, such as `.env`.
         public var variableFiles: [String] = []
         public var profiles: [String] = []
+        /// The name of `--environment`, and its Compose file.
+        public var environment: String?
+        public var environmentFile: String?
         public var uses: [VariableUse] = []
         public var blanks: [BlankUse] = []
         /// The values of the shell and of `variableFiles`.

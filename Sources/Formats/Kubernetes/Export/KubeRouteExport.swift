@@ -17,7 +17,7 @@ struct KubeRouteExport: Sendable {
         var paths: [String: [JSONValue]] = [:]
         var secured: Set<String> = []
         // The other routes of the domain would also serve a protected path.
-        let closed: [String] = routes.filter { $0.spec.users != nil || $0.spec.allow != nil }.map(\.address.domain)
+        let closed: [String] = routes.filter { $0.spec.hasLogin || $0.spec.allow != nil }.map(\.address.domain)
         for route in routes.sorted(by: { $0.address.description < $1.address.description }) {
             let (address, spec) = (route.address, route.spec)
             guard !closed.contains(address.domain) else {
@@ -74,7 +74,8 @@ struct KubeRouteExport: Sendable {
         if spec.requestsPerSecond != nil { words.append("the rate limit") }
         if spec.sticky == true { words.append("sticky sessions") }
         if spec.circuitBreaker != nil { words.append("the circuit breaker") }
-        if spec.headers != nil { words.append("custom headers") }
+        if spec.headers != nil || spec.responseHeaders != nil { words.append("custom headers") }
+        if spec.compress == true { words.append("compression") }
         if spec.http2 == true { words.append("HTTP/2 to the app") }
         if spec.proxyProtocol == true { words.append("the PROXY protocol") }
         if spec.tracing != nil || spec.traceSampleRate != nil { words.append("tracing settings") }

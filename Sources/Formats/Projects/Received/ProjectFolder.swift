@@ -38,7 +38,10 @@ struct ProjectFolder: Sendable {
             let hasFile: Bool = paths.count == 1 && names.contains { plain.kind("\(path)/\($0)") == .file }
             guard confined.real(path) == nil || plain.kind(path) != .file && !hasFile else { continue }
             if paths.count == 1, confined.real(path) != nil,
-                let text = LoneDockerfile.composeText(in: path, plain.access, names: variables)
+                let text = LoneDockerfile.composeText(
+                    in: path, plain.access, names: variables,
+                    files: job.environmentName.map { [".env.\($0)"] }?.filter { plain.kind("\(path)/\($0)") == .file }
+                        ?? [])
             {
                 appended["\(path)/compose.yaml"] = text
                 continue
@@ -56,13 +59,17 @@ struct ProjectFolder: Sendable {
         let directory: String = isFile ? PathText.directory(of: paths[0]) : paths[0]
         self.confined = confined
         appended["\(directory)/.env"] = job.env?.text
+        if let name: String = job.environmentName, plain.kind("\(directory)/.env.\(name)") == .file {
+            // The variables that were given override those of both files.
+            appended["\(directory)/.env.\(name)"] = job.env?.text
+        }
         files = confined.files(appending: appended)
         request = ComposeRequest(environment: job.variables, currentDirectory: directory)
         if isFile { request.files = paths }
     }
 
     /// `tar -c shop` and the downloads of git servers put the project into one directory.
-    private static func unwrapped(_ job: ProjectJob) -> String {
+    static func unwrapped(_ job: ProjectJob) -> String {
         let names = ((try? FileManager.default.contentsOfDirectory(atPath: job.folder)) ?? []).filter {
             !finderNames.contains($0)
         }

@@ -180,6 +180,7 @@ package enum ReceivedProject {
     private static func named(_ request: ComposeRequest, _ files: LocalFiles, _ job: ProjectJob) -> ComposeRequest {
         var request: ComposeRequest = request
         request.profiles += job.profiles
+        request.environmentName = job.environmentName
         request.projectName = projectName(request, files, job)
         return request
     }

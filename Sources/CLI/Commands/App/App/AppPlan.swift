@@ -41,6 +41,7 @@ struct AppPlan: AsyncParsableCommand {
     var profile: [String] = []
     @Option(help: ArgumentHelp("App name for the Compose project.", valueName: "name"))
     var projectName: String?
+    @OptionGroup var environment: EnvironmentOption
     @OptionGroup(title: "Service options") var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
     @OptionGroup(title: "Service options") var health: HealthOptions
@@ -49,13 +50,15 @@ struct AppPlan: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Route a domain to the app; repeatable.", valueName: "domain[/path]"))
     var domain: [String] = []
     @OptionGroup var route: RouteOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     @Argument(
         parsing: .postTerminator,
         help: ArgumentHelp("Command and arguments, after --, that override the image's command."))
     var command: [String] = []
+
+    mutating func validate() throws { try environment.choose(&scope) }
 
     func run() async throws {
         let terminal = Terminal.current
@@ -84,14 +87,14 @@ struct AppPlan: AsyncParsableCommand {
     private func planProject(_ client: Client, _ output: Output) async throws {
         let source = ProjectSource(
             files: file, environmentFiles: service.envFile, profiles: profile, name: try projectName ?? app.optional(),
-            directory: nil)
+            directory: nil, environment: environment.name)
         let deploy = try await ProjectDeploy(
             try source.record(output.terminal), client, isSocket: try global.isSocket(output.terminal))
         try deploy.release.check()
         let plan = DeployPlan(app: deploy.plan.app, request: try await deploy.request(client))
         let isPlain =
             file.isEmpty && service.envFile.isEmpty && profile.isEmpty && projectName == nil
-            && app.name == nil && app.nameOption == nil
+            && app.name == nil && app.nameOption == nil && environment.name == nil
         try await plan.show(client, output, next: isPlain ? "up" : "up …")
     }
 }

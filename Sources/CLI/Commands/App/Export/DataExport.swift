@@ -249,7 +249,7 @@ struct DataExport {
                 // Without the route's login or address list, the port must not be public.
                 let isGuarded: Bool = routes.contains {
                     $0.spec.service == route.spec.service
-                        && ($0.spec.users != nil || $0.spec.allow != nil || $0.inherited != nil)
+                        && ($0.spec.hasLogin || $0.spec.allow != nil || $0.inherited != nil)
                 }
                 if isGuarded { published.hostAddress = IPAddress("127.0.0.1") }
                 services[index].ports.append(published)

@@ -32,8 +32,10 @@ struct AppBuild: AsyncParsableCommand {
     @Flag(help: "Check the registry for newer base images.")
     var pull = false
     @Flag(name: [.customShort("q"), .long], help: .hidden) var quiet = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
+
+    mutating func validate() throws { try project.environment.choose(&scope) }
 
     func run() async throws {
         let output = try global.result()

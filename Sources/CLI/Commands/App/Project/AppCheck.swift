@@ -28,7 +28,7 @@ struct AppCheck: AsyncParsableCommand {
     @OptionGroup(title: "Compose file") var project: ProjectOptions
     @Flag(name: [.customShort("a"), .long], help: "Also show keys that are honoured or ignored.")
     var all = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     private typealias Finding = ComposeCheckView.Finding
     private struct Report: Codable { var findings: [Finding] }
@@ -82,9 +82,10 @@ struct AppCheck: AsyncParsableCommand {
     private func ground(_ project: Project, _ output: Output) async throws -> ProjectPlan.Ground {
         let isSocket = try global.isSocket(output.terminal)
         do {
-            let present = try await CurrentApp.find(ObjectName.make(project.name), global.client())
+            let client: Client = global.client(namespace: project.origin.environment)
+            let present = try await CurrentApp.find(ObjectName.make(project.name), client)
             return try await ProjectPlan.Ground.find(
-                for: project, global.client(), isSocket: isSocket, present: present)
+                for: project, client, isSocket: isSocket, present: present)
         } catch let error as CLIError where error.exit == .connection || error.exit == .permission {
             return ProjectPlan.Ground(isThisMachine: isSocket, files: .real)
         }

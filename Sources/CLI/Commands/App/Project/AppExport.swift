@@ -38,8 +38,8 @@ struct AppExport: AsyncParsableCommand {
         help: ArgumentHelp("Write a project for Docker, with its data, to a new directory.", valueName: "directory"),
         completion: .directory)
     var withData: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     /// The form may stand before the name; alone, the word is an app's name.
     private func chosen() throws -> (name: String, form: Form) {

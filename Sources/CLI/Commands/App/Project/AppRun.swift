@@ -84,8 +84,8 @@ struct AppRun: AsyncParsableCommand {
     @Option(help: .projectProfile) var profile: [String] = []
     @Option(help: .projectName) var projectName: String?
     @Option(help: .projectDirectory, completion: .directory) var projectDirectory: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
     @Argument(
         parsing: .captureForPassthrough,
         help: ArgumentHelp("Service name, optionally followed by a command that overrides the service's."))
@@ -206,7 +206,7 @@ struct AppRun: AsyncParsableCommand {
         }
         if !command.isEmpty { spec.command = command }
         for text in volume {
-            let mount = try MountParser.volume(text, directory: terminal.workingDirectory)
+            let mount = try MountParser.volume(text, directory: Laptop.shown(terminal.workingDirectory))
             spec.mounts.removeAll { $0.target == mount.target }
             spec.mounts.append(mount)
         }

@@ -34,12 +34,14 @@ package struct DownCommand: AsyncParsableCommand {
     package var volumes = false
     @Flag(help: .hidden) var removeOrphans = false
     @Flag(name: .yes, help: .skipPrompt) var yes = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
+
+    package mutating func validate() throws { try project.environment.choose(&scope) }
 
     package func run() async throws {
         let terminal = Terminal.current

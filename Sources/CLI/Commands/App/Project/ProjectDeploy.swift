@@ -24,13 +24,13 @@ struct ProjectDeploy: Sendable {
     init(
         _ recorded: RecordedProject, _ client: Client, isSocket: Bool, chosen: ChosenServices = ChosenServices(),
         pull: PullPolicy? = nil, recreates: Bool = false, renewsAnonymousVolumes: Bool = false,
-        keepsImages: Bool = false
+        keepsImages: Bool = false, imagesFrom: String? = nil
     ) async throws {
         project = recorded.project
         let current = try await CurrentApp.find(ObjectName.make(project.name), client)
         var ground = try await ProjectPlan.Ground.find(for: project, client, isSocket: isSocket, present: current)
         ground.renewsAnonymousVolumes = renewsAnonymousVolumes
-        ground.skipsBuilds = keepsImages
+        ground.skipsBuilds = keepsImages || imagesFrom != nil
         for name in ProjectRelease.comparedConfigs(of: project, on: ground) {
             do {
                 let stored: String = try await client.call(ConfigAPI.get, name).value.data
@@ -41,7 +41,8 @@ struct ProjectDeploy: Sendable {
         }
         var release = try ProjectRelease(project, on: ground, chosen: chosen, pull: pull, recreates: recreates)
         if keepsImages { release.keepRunning(Set(release.plan.builds.flatMap(\.names)), on: ground) }
-        builds = keepsImages ? [] : release.plan.builds
+        if let imagesFrom { release.takeImages(from: imagesFrom) }
+        builds = ground.skipsBuilds ? [] : release.plan.builds
         var base: PutAppRequest = release.request
         (base.files, base.project) = (nil, recorded.kept)
         (self.release, self.base, self.current) = (release, base, current)

@@ -33,7 +33,10 @@ package struct UpCommand: AsyncParsableCommand {
               hivemind up --no-build
               hivemind up --route
               hivemind up web
+              hivemind up --environment staging
+              hivemind up --environment production --images-from staging
               hivemind up -f compose.yaml -f production.yaml --env-file production.env
+              git archive HEAD | hivemind up --archive - -p shop
               hivemind up --dry-run
               hivemind up --dry-run -o wide
               hivemind up --plan 17-3fa9c1d2-88ab01cd-0c11aa20-5b7d9e10
@@ -54,6 +57,12 @@ package struct UpCommand: AsyncParsableCommand {
     var build = false
     @Flag(help: "Build nothing; services keep the images that they run.")
     var noBuild = false
+    @Option(help: ArgumentHelp("Build nothing; deploy the images that run in this environment.", valueName: "name"))
+    var imagesFrom: String?
+    @Option(
+        help: ArgumentHelp("Read the project from a tar archive, or - for standard input.", valueName: "file"),
+        completion: .file())
+    var archive: String?
     @Option(
         help: ArgumentHelp(
             "Route a domain, or a host below the cluster domain, to a service until `route rm` or `down`; repeatable.",
@@ -75,9 +84,9 @@ package struct UpCommand: AsyncParsableCommand {
     @Flag(help: .hidden) var removeOrphans = false
     @Flag(name: .customLong("wait"), help: .hidden) var waits = false
     @Flag(help: .hidden) var quietPull = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 
@@ -88,7 +97,23 @@ package struct UpCommand: AsyncParsableCommand {
         var changes: [SpecChange]
     }
 
+    package mutating func validate() throws {
+        try project.environment.choose(&scope)
+        if imagesFrom != nil, build || noBuild || pull == .always || plan != nil {
+            throw ValidationError("--images-from cannot be used with --build, --no-build, --pull always or --plan")
+        }
+    }
+
     package func run() async throws {
+        guard let archive else { return try await deploy() }
+        var inside: UpCommand = self
+        // A file of variables often stays out of the archive.
+        let paths: [String] = project.envFile.map(Terminal.current.absolutePath)
+        inside.project.envFile = zip(paths, project.envFile).map { LocalFiles.real.kind($0) == .file ? $0 : $1 }
+        try await ArchiveFolder.enter(archive, alsoReading: paths) { [inside] in try await inside.deploy() }
+    }
+
+    private func deploy() async throws {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         let output = try global.result(scope)
@@ -115,7 +140,8 @@ package struct UpCommand: AsyncParsableCommand {
         try await addRoutes(to: &recorded, client)
         let deploy = try await ProjectDeploy(
             recorded, client, isSocket: try global.isSocket(terminal), chosen: chosen,
-            pull: pull, recreates: forceRecreate, renewsAnonymousVolumes: renewAnonVolumes, keepsImages: noBuild)
+            pull: pull, recreates: forceRecreate, renewsAnonymousVolumes: renewAnonVolumes, keepsImages: noBuild,
+            imagesFrom: imagesFrom)
         let made: ProjectPlan = deploy.plan
         guard plan == nil || deploy.builds == made.builds else {
             throw CLIError.usage(
@@ -184,7 +210,8 @@ package struct UpCommand: AsyncParsableCommand {
     }
 
     private func addRoutes(to recorded: inout RecordedProject, _ client: Client) async throws {
-        let domains: [String] = try await route.adding(to: domain, app: ObjectName.make(recorded.project.name), client)
+        let domains: [String] = try await route.adding(
+            to: domain, app: ObjectName.make(recorded.project.name), environment: project.environment.name, client)
         do { try recorded.project.add(domains: domains) } catch let problem as Problem {
             throw CLIError.usage("invalid --domain: \(problem.detail)", hint: problem.hint)
         }
@@ -219,6 +246,10 @@ package struct UpCommand: AsyncParsableCommand {
         try made.makeDirectories()
         try await FileUploads(files: made.files).send(with: &request, to: made.app, client)
         if plan == nil { request.given = nil }
+        // CI systems name the commit that they have checked out.
+        let commits: [String] = ["HIVEMIND_GIT_COMMIT", "GITHUB_SHA", "CI_COMMIT_SHA"].compactMap(
+            Terminal.current.setting)
+        if !noBuild { request.commit = commits.first }
         do {
             return try await login.retrying { [request] in
                 try await client.call(

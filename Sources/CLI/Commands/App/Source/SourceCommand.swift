@@ -21,9 +21,9 @@ struct SourceList: WatchableVerb {
         discussion: "Example:\n  hivemind app source ls", aliases: ["list"])
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let output: Output = try global.result(scope)
@@ -42,9 +42,9 @@ struct SourceInfo: AsyncParsableCommand {
         discussion: "Example:\n  hivemind app source info shop", aliases: ["inspect"])
 
     @OptionGroup var app: AppNameArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name: String = try app.required()
@@ -67,10 +67,10 @@ struct SourceSync: AsyncParsableCommand {
             """)
 
     @OptionGroup var app: AppNameArgument
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let watch = try SourceWatch(app, global, scope, wait)
@@ -91,10 +91,10 @@ struct SourceDelete: AsyncParsableCommand {
     @OptionGroup var app: AppNameArgument
     @Flag(name: .yes, help: "Do not ask for confirmation before deleting previews.")
     var yes: Bool = false
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let watch = try SourceWatch(app, global, scope, wait)

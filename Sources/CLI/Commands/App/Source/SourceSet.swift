@@ -41,6 +41,7 @@ struct SourceSet: AsyncParsableCommand {
         help: ArgumentHelp("Route a domain to a service; repeatable.", valueName: "domain[=service[:port]]"))
     var domain: [String] = []
     @OptionGroup var route: RouteOption
+    @OptionGroup var environment: EnvironmentOption
     @Option(
         name: [.customShort("e"), .long],
         help: ArgumentHelp(
@@ -85,10 +86,12 @@ struct SourceSet: AsyncParsableCommand {
     var previewEnvFile: String?
     @Option(help: ArgumentHelp("Like --env-rm, for previews.", valueName: "name"))
     var previewEnvRm: [String] = []
-    @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var wait: WaitOptions
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup var scope: NamespaceOption
+
+    mutating func validate() throws { try environment.choose(&scope) }
 
     func run() async throws {
         let watch = try SourceWatch(app, global, scope, wait)
@@ -100,6 +103,7 @@ struct SourceSet: AsyncParsableCommand {
         var body = SourceSettings(git: git)
         if let git, git.hasPrefix(".") { body.git = watch.output.terminal.absolutePath(git) }
         (body.branch, body.path, body.interval, body.deployTimeout) = (branch, path, every, deployTimeout)
+        body.environment = environment.name
         (body.credentials, body.webhookSecret) = (credentials, webhookSecret)
         (body.knownHosts, body.ca) = (try text(knownHosts), try text(caFile))
         (body.previewDomain, body.previewTtl) = (previewDomain, previewTtl)
@@ -109,7 +113,8 @@ struct SourceSet: AsyncParsableCommand {
         }
         // `--no-previews` also removes the domain.
         (body.previews, body.previewDomain) = (previews, previews == false ? "" : previewDomain)
-        body.domains = list(try await route.adding(to: domain, app: watch.name, watch.client))
+        body.domains = list(
+            try await route.adding(to: domain, app: watch.name, environment: environment.name, watch.client))
         // In the API, an empty text removes all variables. An empty file must not do that.
         func variableFile(_ file: String?) throws -> Secret? {
             try text(file).map { Secret($0.isEmpty && file != "" ? "\n" : $0) }
@@ -128,6 +133,10 @@ struct SourceSet: AsyncParsableCommand {
         watch.output.note("saved the source of app `\(watch.name)`")
         if answer.value.settings.credentials != nil, answer.value.settings.git?.hasPrefix("http://") == true {
             watch.output.note("warning: the repository uses plain HTTP, so the credentials are sent unencrypted")
+        }
+        if let names: [String] = answer.value.missingPreviewVariables {
+            watch.output.note(
+                "warning: previews lack \(names.joined(separator: ", ")); set test values with --preview-env")
         }
         try await watch.finish(answer)
     }

@@ -26,7 +26,8 @@ enum SourceText {
         let settings: SourceSettings = source.settings
         let fields: [(String, String?)] = [
             ("repository", settings.git), ("branch", source.branch), ("path", settings.path), ("commit", source.commit),
-            ("domains", settings.domains?.joined(separator: ", ")), ("subject", source.subject),
+            ("environment", settings.environment), ("domains", settings.domains?.joined(separator: ", ")),
+            ("subject", source.subject),
             ("release", source.release?.description),
             ("deployed", source.deployedAt?.description),
             ("deploying", source.deployingCommit), ("interval", settings.interval),

@@ -48,7 +48,7 @@ struct BackupExclusion: ParsableArguments {
     func set(isExcluded: Bool) async throws {
         let (client, output) = try global.connect(scope)
         let isPath: Bool = volume.hasPrefix("/") || volume.hasPrefix(".")
-        let name: String = isPath ? AbsolutePath.normalized(output.terminal.absolutePath(volume)) : volume
+        let name: String = isPath ? AbsolutePath.normalized(Laptop.shown(output.terminal.absolutePath(volume))) : volume
         let reply = try await client.send(isExcluded ? ClusterBackupAPI.exclude : ClusterBackupAPI.include, name)
         try output.report(
             reply, name: name,

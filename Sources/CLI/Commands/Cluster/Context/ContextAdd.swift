@@ -37,6 +37,7 @@ struct ContextAdd: AsyncParsableCommand {
             if list.contexts.isEmpty { list.current = name }
             list[name] = context
         }
+        await file.learnNodes(of: name, output.terminal)
         let list: SavedContexts = try file.read()
         try output.show(json: Array(try JSON.encode(ContextView(context, list, output.terminal))), names: [name]) { _ in
             "context `\(name)` saved: \(who.role)\(who.name.isEmpty ? "" : " `\(who.name)`") on "

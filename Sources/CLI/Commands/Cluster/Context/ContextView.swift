@@ -30,7 +30,7 @@ struct ContextView: Encodable {
 }
 
 extension Context {
-    var shownAddresses: [String] { sshDestination.map { ["ssh://\($0)"] } ?? addresses }
+    var shownAddresses: [String] { sshDestination == nil ? addresses : sshDestinations.map { "ssh://\($0)" } }
 }
 
 extension SavedContexts {

@@ -81,7 +81,7 @@ struct ClusterCreate: AsyncParsableCommand {
         let output: Output = try shown.result()
         let wanted: WantedCluster = try wantedCluster(output.terminal)
         let servers: [SSHDestination] = try destinations.map { try SSHDestination($0) }
-        let name = try NewContext(servers[0], name: context, domain: wanted.domain, output.terminal)
+        let name = try NewContext(servers, name: context, domain: wanted.domain, output.terminal)
         let creation = ClusterCreation(wanted: wanted, context: name, board: ServerBoard(output))
         defer { creation.board.clear() }
         try await output.terminal.wait(interrupted: "interrupted", hint: "run the same command again to continue") {
@@ -91,6 +91,7 @@ struct ClusterCreate: AsyncParsableCommand {
             let sources: [SSHDestination: InstallSource] = try await Self.sources(for: plan, wanted, from: &supply)
             guard !dryRun else { return try PlanReport(plan, wanted, sources, context: name.name).show(output) }
             let report: CreationReport = try await creation.perform(plan, sources)
+            await ContextFile(output.terminal).learnNodes(of: name.name, output.terminal)
             creation.board.clear()
             try report.show(output)
             try ContextFile(output.terminal).read().warnOfOverride(output.terminal, isChosen: true)

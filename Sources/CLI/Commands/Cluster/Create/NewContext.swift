@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import APIModel
 internal import Console
 
 /// The SSH context of a new cluster. It needs no token and no open port, and works through a jump host.
 struct NewContext: Sendable {
     let name: String
-    private let address: String
+    private let servers: [String]
     private let file: ContextFile
 
     /// Chooses a name that replaces no other context.
-    init(_ server: SSHDestination, name given: String?, domain: String?, _ terminal: Terminal) throws {
-        let address: String = Context.sshPrefix + server.description
-        self.address = address
+    init(_ all: [SSHDestination], name given: String?, domain: String?, _ terminal: Terminal) throws {
+        let server: String = all[0].description
+        servers = all.map(\.description)
         file = ContextFile(terminal)
         guard file.directory != nil else {
             throw CLIError(.general, "cannot save a context: HOME is not set", hint: "set HIVEMIND_CONFIG_DIR")
@@ -19,13 +20,13 @@ struct NewContext: Sendable {
         let saved: SavedContexts = try file.read()
         if let given {
             try Context.checkName(given)
-            guard saved[given] == nil || saved[given]?.addresses == [address] else {
+            guard saved[given] == nil || saved[given]?.sshDestinations.contains(server) == true else {
                 throw CLIError(
                     .conflict, "the context `\(given)` exists, and does not connect to \(server)",
                     hint: "choose another name, or remove it: hivemind context rm \(given)")
             }
             name = given
-        } else if let earlier = saved.contexts.first(where: { $0.addresses == [address] }) {
+        } else if let earlier = saved.contexts.first(where: { $0.sshDestinations.contains(server) }) {
             name = earlier.name
         } else {
             let base = String((domain ?? "cluster").prefix(58))
@@ -37,8 +38,18 @@ struct NewContext: Sendable {
     /// It becomes the current context, so that `hivemind up` deploys to the new cluster.
     func save() throws {
         try file.update { list in
-            if list[name]?.addresses != [address] { list[name] = Context(name: name, addresses: [address], digest: "") }
-            list.current = name
+            var context: Context = Context(name: name, addresses: [Context.sshPrefix + servers[0]], digest: "")
+            (context.namespace, context.servers) = (list[name]?.namespace, Array(servers.prefix(Context.addressesMax)))
+            (list[name], list.current) = (context, name)
         }
+    }
+}
+
+extension ContextFile {
+    /// Lets a saved SSH context find its nodes now, while its server is up. A later command would repeat this.
+    func learnNodes(of name: String, _ terminal: Terminal) async {
+        guard let context: Context = try? read()[name], context.sshDestination != nil else { return }
+        SSHContextTransport.forgetChoices()
+        _ = try? await Client(transport: terminal.remote(context), namespace: nil).call(SystemAPI.status)
     }
 }

@@ -30,7 +30,7 @@ struct NodeAdd: AsyncParsableCommand {
     @OptionGroup var address: AdvertiseOptions
     @OptionGroup var encryption: NoEncryptOption
     @Flag(help: "Check the machine and print the steps without changing anything.") var dryRun = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     private struct Added: Encodable {
         var id: String
@@ -70,7 +70,7 @@ struct NodeAdd: AsyncParsableCommand {
         let isMember: Bool = (machine.daemon?.cluster.id ?? machine.facts.cluster) == id
         try check(machine, cluster: id)
         let source: InstallSource? = machine.needsPackage ? try await supply.source(for: machine) : nil
-        if source == nil, packages.file != nil {
+        if source == nil, !packages.files.isEmpty {
             output.note("Hivemind is installed on \(destination) already, so the package is not used")
         }
         let steps: [String] = machine.setupSteps + (isMember ? [] : ["join"])
@@ -96,6 +96,10 @@ struct NodeAdd: AsyncParsableCommand {
             output.note(
                 "note: daemon settings such as registry-mirror are not copied; set them in /etc/hivemind/daemon.yaml "
                     + "on the new node and restart its daemon")
+        }
+        if case .context(let used) = try Target.chosen(socket: global.socket, context: global.context, output.terminal)
+        {
+            await ContextFile(output.terminal).learnNodes(of: used.name, output.terminal)
         }
         output.next("node ls")
     }

@@ -9,17 +9,20 @@ struct PackageOptions: ParsableArguments {
     @Option(
         name: .customLong("package"),
         help: ArgumentHelp(
-            "Path or URL of the .deb or .tar.gz package to install, or of a signed release folder.", valueName: "file"),
+            "Path or URL of a signed release folder, or of a .deb or .tar.gz package. Repeat it for each architecture.",
+            valueName: "file"),
         completion: .file())
-    var file: String?
+    var files: [String] = []
     @Option(
         name: .customLong("sha256"),
         help: ArgumentHelp("Checksum of the package (default: the one in FILE.sha256 or SHA256SUMS).", valueName: "hex")
     )
-    var checksum: String?
+    var checksums: [String] = []
 
     func validate() throws {
-        if checksum != nil, file == nil { throw ValidationError("--sha256 needs --package") }
+        guard !checksums.isEmpty, checksums.count != files.count else { return }
+        throw ValidationError(
+            files.isEmpty ? "--sha256 needs --package" : "pass --sha256 once for each package, in the same order")
     }
 }
 
@@ -28,8 +31,8 @@ struct PackageSupply {
     private let output: Output
     private let prefersRelease: Bool
     private var files: [String: PackageFile] = [:]
-    /// The file or the folder of `--package`.
-    private var given: PackageFile?
+    /// The files or the folder of `--package`.
+    private var given: [PackageFile] = []
     private var folder: String?
     private var release: SignedRelease?
 
@@ -38,24 +41,31 @@ struct PackageSupply {
     init(_ options: PackageOptions, prefersRelease: Bool, _ output: Output) async throws {
         self.output = output
         self.prefersRelease = prefersRelease
-        guard let path = options.file else { return }
         // With a checksum, any URL names a package.
-        if options.checksum == nil { folder = try SignedRelease.folder(named: path, output.terminal) }
-        guard folder == nil else { return }
-        let key: ReleaseKey? = try ReleaseKey.find(nil, output.terminal)
-        let file = try await PackageFile(path, checksum: options.checksum, key: key, output)
-        do { _ = try InstallSource(package: file.path, name: file.name) } catch {
-            file.deleteDownload()
+        if options.files.count == 1, options.checksums.isEmpty {
+            folder = try SignedRelease.folder(named: options.files[0], output.terminal)
+        }
+        do {
+            for (index, path) in options.files.enumerated() where folder == nil {
+                let key: ReleaseKey? = try ReleaseKey.find(nil, output.terminal)
+                let file = try await PackageFile(
+                    path, checksum: options.checksums.dropFirst(index).first, key: key, output)
+                given.append(file)
+                _ = try InstallSource(package: file.path, name: file.name)
+            }
+        } catch {
+            deleteDownloads()
             throw error
         }
-        given = file
-        files[file.name] = file
     }
 
-    func deleteDownloads() { for file in files.values { file.deleteDownload() } }
+    func deleteDownloads() { for file in given + files.values { file.deleteDownload() } }
 
     mutating func source(for machine: Machine) async throws -> InstallSource {
-        if let given { return try Self.source(given, for: machine) }
+        let sources: [Result<InstallSource, any Error>] = given.map { file in
+            Result { try Self.source(file, for: machine) }
+        }
+        if let first = sources.first { return try sources.lazy.compactMap { try? $0.get() }.first ?? first.get() }
         if let folder { return try await source(in: folder, for: machine) }
         let copy = Result { try InstallSource(for: machine.facts.architecture) }
         if case .success(let source) = copy, !prefersRelease { return source }
@@ -71,7 +81,7 @@ struct PackageSupply {
         if let label = ReleaseList.label(of: file.name, isDeb: isDeb), label.architecture != own {
             throw CLIError(
                 .general, "\(machine.destination) is \(own), but `\(file.name)` is for \(label.architecture)",
-                hint: "pass the package for \(own), or a release folder")
+                hint: "add a --package for \(own), or pass a release folder")
         }
         guard !isDeb || machine.facts.hasApt else {
             throw CLIError(
@@ -87,7 +97,7 @@ struct PackageSupply {
         guard let newest = release.list.newest(for: architecture, isDeb: machine.facts.hasApt) else {
             throw CLIError(
                 .conflict, "the release has no package for \(machine.destination), which is \(architecture)",
-                hint: "build one with `make package` on such a machine, and pass it with --package FILE")
+                hint: "build one with `make package ARCH=\(architecture)`, and pass it with --package FILE")
         }
         // The signature of an old release stays valid when a server offers it again.
         guard !UpgradePlan.isDowngrade(from: BuildInfo.version, to: newest.version) else {

@@ -46,7 +46,7 @@ package struct ClusterUpgrade: AsyncParsableCommand {
     @Flag(help: "Test the package on every node, without upgrading.")
     var dryRun: Bool = false
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     package init() {}
 

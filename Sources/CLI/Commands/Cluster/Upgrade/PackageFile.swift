@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import CommandSupport
 internal import Console
 internal import Crypto
 internal import FeatureAPI
@@ -22,7 +23,7 @@ struct PackageFile: Sendable {
     init(_ source: String, checksum: String?, key: ReleaseKey?, _ output: Output) async throws {
         var expected: [Checksum] = try checksum.map { [(try Self.digest($0), "--sha256")] } ?? []
         let isURL: Bool = Self.isURL(source)
-        let address: String = isURL ? String(source.prefix { $0 != "?" }) : output.terminal.absolutePath(source)
+        let address: String = isURL ? String(source.prefix { $0 != "?" }) : try output.terminal.localCopy(of: source)
         let name = String(address.split(separator: "/").last ?? "")
         let folder = String(address.prefix(through: address.lastIndex(of: "/") ?? address.startIndex))
         let needsSignature: Bool =
@@ -53,7 +54,7 @@ struct PackageFile: Sendable {
             output.note("downloading `\(name.printable)`")
             path = try await Self.download(source, into: output.terminal.setting("TMPDIR") ?? "/tmp")
         } else {
-            path = output.terminal.absolutePath(source)
+            path = source
         }
         do {
             sha256 = try hash()

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import CommandSupport
 internal import Console
 internal import Glibc
 internal import Programs
@@ -13,7 +14,7 @@ struct ReleaseKey: Sendable {
     /// Nil if no key is named, and this program was not installed from a release.
     static func find(_ given: String?, _ terminal: Terminal) throws -> ReleaseKey? {
         if let name = given ?? terminal.setting("HIVEMIND_RELEASE_KEY") {
-            let path: String = terminal.absolutePath(name)
+            let path: String = try terminal.localCopy(of: name)
             guard access(path, R_OK) == 0 else {
                 throw CLIError(
                     .notFound, "cannot read the key `\(path.printable)`: \(String(cString: strerror(errno)))",

@@ -38,7 +38,8 @@ struct SignedRelease: Sendable {
             let isPackage: Bool = source.contains("?") || [".deb", ".tar.gz", ".tgz"].contains { source.hasSuffix($0) }
             return isPackage ? nil : source
         }
-        let path: String = terminal.absolutePath(source)
+        if source == "latest", Laptop.current != nil { return try usual(terminal) }
+        let path: String = try terminal.localCopy(of: source)
         if source == "latest", access(path, F_OK) != 0 || access(path + "/", F_OK) == 0 { return try usual(terminal) }
         return access(path + "/", F_OK) == 0 ? path : nil
     }

@@ -30,8 +30,8 @@ package struct CopyCommand: AsyncParsableCommand {
 
     @Flag(name: [.customShort("a"), .long], help: "Preserve the owner and group of the files.")
     var archive = false
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
     @Argument(help: "Source: a local file or directory, TARGET:/path, or -.", completion: .file())
     package var source: String
     @Argument(help: "Destination: a local file or directory, TARGET:/path, or -.", completion: .file())
@@ -45,7 +45,9 @@ package struct CopyCommand: AsyncParsableCommand {
 
         /// What begins like a path is one, whatever colons are in it.
         init(_ text: String) throws(CLIError) {
-            guard !text.hasPrefix("/"), !text.hasPrefix("."), let colon = text.firstIndex(of: ":") else {
+            let isWindowsPath: Bool = Laptop.current != nil && text.dropFirst().hasPrefix(":\\")
+            guard !text.hasPrefix("/"), !text.hasPrefix("."), !isWindowsPath, let colon = text.firstIndex(of: ":")
+            else {
                 self = .here(text)
                 return
             }
@@ -98,7 +100,10 @@ package struct CopyCommand: AsyncParsableCommand {
     {
         try await client.requireSupportedCluster()
         var pump: FilePump?
-        if path != "-" {
+        var input: (@Sendable () async -> [UInt8])? = path == "-" ? terminal.readInput : nil
+        if path != "-", let stream: Int32 = try Self.laptopStream("send", path, isContent: Self.isContent(path)) {
+            input = { await StandardInput.next(of: stream) }
+        } else if path != "-" {
             pump = try FilePump.reading(
                 terminal.absolutePath(path) + (Self.isContent(path) ? "/." : ""))
         }
@@ -106,7 +111,7 @@ package struct CopyCommand: AsyncParsableCommand {
         let code = try await SessionClient(client: client).run(
             .writeFiles(FileTarget(path: inside, isContent: Self.isContent(path), keepsOwner: archive)), in: task,
             SessionClient.Streams(
-                input: pump == nil ? terminal.readInput : nil, source: pump?.source, output: { _ in },
+                input: input, source: pump?.source, output: { _ in },
                 errorOutput: faults.add))
         // What could not be read here ended the stream there too early.
         do { try await pump?.finish() } catch let error as ArchiveError where error.number != EPIPE {
@@ -119,9 +124,17 @@ package struct CopyCommand: AsyncParsableCommand {
     private func fetch(_ inside: String, _ path: String, _ task: TaskID, _ client: Client, _ terminal: Terminal)
         async throws
     {
-        let write = terminal.writeData
+        let stream: Int32? =
+            path == "-" ? nil : try Self.laptopStream("receive", path, isContent: Self.isContent(inside))
+        let relayed: ForwardedConnection? = stream.map(ForwardedConnection.init)
+        let write: @Sendable ([UInt8]) throws -> Void = { bytes in
+            // The launcher's answer below explains a failed write.
+            if let relayed { try? relayed.write(bytes) } else { try terminal.writeData(bytes) }
+        }
         let options = TarReader.Options(isContent: Self.isContent(inside), keepsOwner: archive)
-        let pump = path == "-" ? nil : try FilePump.writing(Self.kept(terminal.absolutePath(path), path), options)
+        let pump =
+            path == "-" || stream != nil
+            ? nil : try FilePump.writing(Self.kept(terminal.absolutePath(path), path), options)
         let faults = CopyFaults()
         let receive: @Sendable () async throws -> Int = {
             try await SessionClient(client: client).run(
@@ -144,6 +157,18 @@ package struct CopyCommand: AsyncParsableCommand {
         if code != 0 { try? await pump?.finish() }
         guard let code else { throw CLIError(.interrupted, "the copy was interrupted", hint: Self.partial) }
         guard code == 0 else { throw faults.error(hint: Self.partial) }
+        guard let stream else { return }
+        shutdown(stream, Int32(SHUT_WR))
+        let _: Bool = try withExtendedLifetime(relayed) { try Laptop.answer(on: stream) }
+    }
+
+    /// Behind the launcher: the connection on which it packs or unpacks the files.
+    private static func laptopStream(_ action: String, _ path: String, isContent: Bool) throws -> Int32? {
+        guard let stream: Int32 = try Laptop.current?.open(action, [path, isContent ? "content" : ""]) else {
+            return nil
+        }
+        let _: Bool = try Laptop.answer(on: stream)
+        return stream
     }
 
     /// A slash at the end asks for a directory.

@@ -27,8 +27,8 @@ package struct PortForwardCommand: AsyncParsableCommand {
     var ports: [String]
     @Option(help: ArgumentHelp("Local address to listen on.", valueName: "address"))
     package var address: String = "127.0.0.1"
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 

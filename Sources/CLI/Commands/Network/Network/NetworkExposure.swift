@@ -19,8 +19,8 @@ struct NetworkExposure: AsyncParsableCommand {
               hivemind network exposure
             """)
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     struct Entry: Codable, Hashable {
         enum Reach: String, Codable {
@@ -59,6 +59,7 @@ struct NetworkExposure: AsyncParsableCommand {
         var clients: [String]?
         /// The secret with those who may log in; nil: nobody has to.
         var users: String?
+        var forwardAuth: String?
     }
 
     /// A service with the network of its node: what it listens at is open there, and no policy guards it.
@@ -147,7 +148,8 @@ struct NetworkExposure: AsyncParsableCommand {
                     Domain(
                         namespace: route.namespace, app: name, url: route.url, leadsTo: RouteText.goal(route),
                         clients: (route.spec.allow ?? route.inherited?.allow)?.map(\.description),
-                        users: route.spec.users ?? route.inherited?.users?.name))
+                        users: route.spec.users ?? route.inherited?.users?.name,
+                        forwardAuth: route.spec.forwardAuth ?? route.inherited?.forwardAuth?.url))
             }
         }
         return domains
@@ -198,9 +200,11 @@ struct NetworkExposure: AsyncParsableCommand {
 
     private static func reach(ofDomain domain: Domain) -> String {
         let clients: String? = domain.clients?.joined(separator: ", ")
-        guard let users = domain.users else { return clients ?? "any client that can reach a node" }
-        guard let clients else { return "users listed in secret `\(users)`" }
-        return "users listed in secret `\(users)`, from \(clients)"
+        let login: String? =
+            domain.users.map { "users listed in secret `\($0)`" }
+            ?? domain.forwardAuth.map { "users that \($0) admits" }
+        guard let login else { return clients ?? "any client that can reach a node" }
+        return clients.map { "\(login), from \($0)" } ?? login
     }
 
     static func entries(of app: AppView) -> [Entry] {

@@ -83,11 +83,15 @@ package struct RouteAdd: AsyncParsableCommand {
         help: ArgumentHelp(
             "Require basic authentication, using a secret with one name:hash line per user.", valueName: "secret"))
     var users: String?
+    @Option(help: ArgumentHelp("Ask this login service about each request; '' removes it.", valueName: "url"))
+    var forwardAuth: String?
+    @Option(help: ArgumentHelp("Also pass this header of its answer to the app. Repeatable.", valueName: "name"))
+    var forwardAuthHeader: [String] = []
     @Option(help: ArgumentHelp("Allow only clients from this address range. Repeatable.", valueName: "cidr"))
     var allow: [String] = []
     @Flag(
         name: .customLong("public"), inversion: .prefixedNo,
-        help: "Skip or inherit the --users and --allow of the routes above this one (default: inherit).")
+        help: "Skip or inherit the login and --allow of the routes above this one (default: inherit).")
     var isPublic: Bool?
     @Flag(help: "Enable sticky sessions: send each browser to the same replica.")
     var sticky = false
@@ -100,6 +104,10 @@ package struct RouteAdd: AsyncParsableCommand {
     var circuitBreaker: Int?
     @Option(help: ArgumentHelp("Set a header on requests to the app. Repeatable.", valueName: "name: value"))
     var header: [String] = []
+    @Option(help: ArgumentHelp("Set a header on responses. Repeatable.", valueName: "name: value"))
+    var responseHeader: [String] = []
+    @Flag(inversion: .prefixedNo, help: "Compress text responses with gzip.")
+    var compress: Bool?
     @Flag(name: .customLong("http2"), help: "Connect to the app with HTTP/2 without TLS (h2c), for example for gRPC.")
     var http2 = false
     @Flag(help: "Send the client's address to the app with the PROXY protocol.")
@@ -116,9 +124,9 @@ package struct RouteAdd: AsyncParsableCommand {
     var traceSampleRate: Double?
     @Flag(help: "Discard all existing settings of the route, including its app.")
     var reset = false
-    @OptionGroup(title: "Common") package var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup package var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
+    @OptionGroup package var scope: NamespaceOption
 
     package init() {}
 
@@ -190,6 +198,10 @@ package struct RouteAdd: AsyncParsableCommand {
         spec.redirect = redirect ?? spec.redirect
         spec.requestsPerSecond = rate ?? spec.requestsPerSecond
         spec.users = users ?? spec.users
+        spec.forwardAuth = forwardAuth ?? spec.forwardAuth
+        if !forwardAuthHeader.isEmpty { spec.forwardAuthHeaders = forwardAuthHeader }
+        if forwardAuth == "" { (spec.forwardAuth, spec.forwardAuthHeaders) = (nil, nil) }
+        if let compress { spec.compress = compress ? true : nil }
         spec.public = isPublic ?? spec.public
         if let maintenance { spec.maintenance = maintenance ? true : nil }
         if let logQueries { spec.logQueries = logQueries ? true : nil }
@@ -222,16 +234,21 @@ package struct RouteAdd: AsyncParsableCommand {
             }
             spec.allow = (spec.allow ?? []) + [subnet]
         }
-        for text in header {
+        try Self.add(header, to: &spec.headers, flag: "--header")
+        try Self.add(responseHeader, to: &spec.responseHeaders, flag: "--response-header")
+        return spec
+    }
+
+    private static func add(_ texts: [String], to headers: inout [String: String]?, flag: String) throws(CLIError) {
+        for text in texts {
             let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
             guard parts.count == 2 else {
                 throw .usage(
-                    "invalid --header `\(text)`: expected NAME: VALUE", hint: "use a header such as 'X-Team: shop'")
+                    "invalid \(flag) `\(text)`: expected NAME: VALUE", hint: "use a header such as 'X-Team: shop'")
             }
             let value = parts[1].drop { $0 == " " }
-            spec.headers = (spec.headers ?? [:]).merging([String(parts[0]): String(value)]) { $1 }
+            headers = (headers ?? [:]).merging([String(parts[0]): String(value)]) { $1 }
         }
-        return spec
     }
 }
 

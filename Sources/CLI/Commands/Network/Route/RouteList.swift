@@ -19,9 +19,9 @@ struct RouteList: WatchableVerb {
             """, aliases: ["list"])
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let (client, output) = try global.connect(scope)
@@ -82,7 +82,8 @@ struct RouteList: WatchableVerb {
     /// What keeps clients out.
     private static func limits(_ spec: WebRouteSpec) -> String? {
         let all = [
-            spec.users.map { "users \($0)" }, spec.allow.map { "from \($0.map(\.description).joined(separator: " "))" },
+            spec.users.map { "users \($0)" }, spec.forwardAuth.map { "login \($0)" },
+            spec.allow.map { "from \($0.map(\.description).joined(separator: " "))" },
             spec.public == true ? "public" : nil, spec.requestsPerSecond.map { "\($0)/s" },
             spec.bodyBytesMax.map { "\($0) bytes" },
         ].compactMap { $0 }

@@ -61,7 +61,7 @@ struct PolicyApply: AsyncParsableCommand {
     var namespace: String?
     @Flag(help: "Show what would change and which objects break the policies, without changing anything.")
     var dryRun: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup var global: GlobalOptions
 
     private struct Changes: Encodable {
         var dryRun: Bool
@@ -114,9 +114,9 @@ struct PolicyList: WatchableVerb {
         aliases: ["list"])
 
     @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var read: ReadOption
+    @OptionGroup var scope: NamespaceOption
 
     func show() async throws {
         let output: Output = try global.result(scope)
@@ -136,8 +136,8 @@ struct PolicyInfo: AsyncParsableCommand {
         discussion: "Example:\n  hivemind admission info approved -o yaml > policy.yaml", aliases: ["inspect"])
 
     @OptionGroup var policy: NameArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
         let name: String = try policy.required("policy")
@@ -157,8 +157,8 @@ struct PolicyDelete: AsyncParsableCommand {
 
     @OptionGroup var policies: NamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup var global: GlobalOptions
+    @OptionGroup var dry: DryRunOption
 
     func run() async throws {
         let deletion = try Deletion(of: policies.required("policy"), "policy", global)

@@ -12,9 +12,13 @@ package struct RouteOption: ParsableArguments {
     package init() {}
 
     /// - Parameter domains: the values of `--domain`.
-    package func adding(to domains: [String], app: String, _ client: Client) async throws -> [String] {
+    package func adding(to domains: [String], app: String, environment: String? = nil, _ client: Client) async throws
+        -> [String]
+    {
         guard route else { return domains }
-        let name: String = try await client.call(RouteAPI.appDomain, app).value.domain
+        let free: String = try await client.call(RouteAPI.appDomain, app).value.domain
+        // The cluster adds the environment to a host.
+        let name: String = environment == nil ? free : app
         return domains.contains(name) ? domains : domains + [name]
     }
 }

@@ -27,6 +27,7 @@ package struct ProjectOptions: ParsableArguments {
     package var file: [String] = []
 
     @Option(help: .projectVariables, completion: .file()) package var envFile: [String] = []
+    @OptionGroup package var environment: EnvironmentOption
     @Option(help: .projectProfile) package var profile: [String] = []
     @Option(name: [.customShort("p"), .customLong("project-name")], help: .projectName) package var projectName: String?
     @Option(help: .projectDirectory, completion: .directory) package var projectDirectory: String?
@@ -66,7 +67,7 @@ package struct ProjectOptions: ParsableArguments {
     private var source: ProjectSource {
         ProjectSource(
             files: file, environmentFiles: envFile, profiles: profile, name: projectName, directory: directory,
-            projectDirectory: projectDirectory)
+            projectDirectory: projectDirectory, environment: environment.name)
     }
 
     /// - Parameter services: whoever names one turns its profiles on.
@@ -86,10 +87,11 @@ package struct ProjectOptions: ParsableArguments {
 
     /// To be printed, also where its services cannot all be up together.
     package func loadToShow(_ terminal: Terminal) throws(CLIError) -> Project {
-        var request = try source.request(terminal)
-        request.isForShowing = true
-        var project: Project
-        do { project = try request.load(request.localFiles) } catch { throw .faults(error) }
+        var project: Project = try source.read(terminal) { (given) throws(ComposeError) in
+            var request: ComposeRequest = given
+            request.isForShowing = true
+            return try request.load(request.localFiles)
+        }
         project.forgetImpliedFile()
         return project
     }
@@ -108,13 +110,25 @@ package struct ProjectOptions: ParsableArguments {
 extension ProjectSource {
     /// - Throws: `CLIError` with everything that is wrong with the files.
     package func load(_ terminal: Terminal) throws(CLIError) -> Project {
-        let request = try request(terminal)
-        do { return try request.load(request.localFiles) } catch { throw .faults(error) }
+        try read(terminal) { (request) throws(ComposeError) in try request.load(request.localFiles) }
     }
 
     package func record(_ terminal: Terminal) throws(CLIError) -> RecordedProject {
-        let request: ComposeRequest = try request(terminal)
-        do { return try RecordedProject(request, request.localFiles, origin: "up") } catch { throw .faults(error) }
+        try read(terminal) { (request) throws(ComposeError) in
+            try RecordedProject(request, request.localFiles, origin: "up")
+        }
+    }
+
+    /// The launcher reveals a variable only with a file that names it, so reading goes on until no new one arrives.
+    fileprivate func read<Value>(_ terminal: Terminal, _ body: (ComposeRequest) throws(ComposeError) -> Value)
+        throws(CLIError) -> Value
+    {
+        while true {
+            let request: ComposeRequest = try request(terminal)
+            let result: Result<Value, ComposeError> = Result { () throws(ComposeError) in try body(request) }
+            guard Laptop.current == nil || terminal.variables() == request.environment else { continue }
+            do { return try result.get() } catch { throw .faults(error) }
+        }
     }
 
     package func request(_ terminal: Terminal) throws(CLIError) -> ComposeRequest {
@@ -128,8 +142,9 @@ extension ProjectSource {
                     : "for a single service, run `hivemind stop \(directory)` or `hivemind up \(directory)`")
         }
         var request = ComposeRequest(environment: terminal.variables(), currentDirectory: start)
-        request.files = files
-        request.environmentFiles = environmentFiles
+        request.files = files.map { terminal.laptopPath?($0) ?? $0 }
+        request.environmentFiles = environmentFiles.map { terminal.laptopPath?($0) ?? $0 }
+        request.environmentName = environment
         request.profiles = profiles
         request.projectName = name
         request.namedServices = namedServices
@@ -158,13 +173,15 @@ extension ProjectPlan.Ground {
         try project.checkIsOwner(of: present?.services ?? [])
         var ground = Self(isThisMachine: false, files: .real, present: present?.services ?? [])
         ground.formerNames = present?.formerNames ?? []
-        if isSocket {
+        ground.uploaded = LocalFiles.real.folder
+        if isSocket, ground.uploaded == nil {
             let nodes = try await client.call(NodeAPI.list, query: [("consistency", "local")])
             ground.isThisMachine = nodes.value.items.count == 1
         }
+        if project.origin.environment != nil { ground.sharedFolder = project.directory }
         let mounts = project.services.flatMap(\.mounts)
         let hasPaths =
-            !ground.isThisMachine
+            (!ground.isThisMachine || ground.sharedFolder != nil)
             && (mounts.contains { $0.kind == .bind } || project.volumes.contains { !$0.driverOptions.isEmpty })
         ground.level = await client.featureLevel() ?? .newest
         let hasAnonymous: Bool = mounts.contains { $0.kind == .volume && $0.source == nil }

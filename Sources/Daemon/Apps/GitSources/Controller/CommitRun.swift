@@ -251,6 +251,7 @@ extension ProjectJob {
         self.init(app: deployment.app, origin: .commit, directory: directory)
         (paths, domains, previewDomain) = (settings.path.map { [$0] } ?? [], settings.domains ?? [], deployment.domain)
         (self.env, revision, label) = (env, commit, "git")
+        if deployment.domain == nil { environment = settings.environment }
         clearedVariables = SourceVariables(stored: env).cleared
         variables = ["HIVEMIND_GIT_COMMIT": commit, "HIVEMIND_GIT_BRANCH": deployment.branch ?? ""]
         variables["HIVEMIND_PREVIEW_DOMAIN"] = deployment.domain

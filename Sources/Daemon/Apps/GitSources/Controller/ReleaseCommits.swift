@@ -18,7 +18,7 @@ enum ReleaseCommits {
                 // The commit matched a release that was deployed by hand.
                 release.commit = last.commit
             } else {
-                release.commit = release.rollbackTo.flatMap { commits[$0] }
+                release.commit = release.commit ?? release.rollbackTo.flatMap { commits[$0] }
             }
             release.subject = release.commit.flatMap { deployment?.subject(of: $0) }
             commits[release.release] = release.commit

@@ -76,6 +76,7 @@ package enum SourceRoutes {
         let key: ObjectKey = try request.key("app")
         let body: SourceSettings = try await store.completingPreviews(try request.json(for: SourceAPI.plan), of: key)
         try permitSetting(request.caller)
+        try ProjectJob.check(environment: body.environment, in: key.namespace)
         try await store.backend.readBarrier(.linearizable)
         let (stored, grant): (Source?, StoredGrant) = (try await store.source(key), plainGrant(of: request.caller))
         if let stored { try SourceGrants.permit(grant, toChange: stored) }
@@ -100,6 +101,8 @@ package enum SourceRoutes {
         let key: ObjectKey = try request.key("app")
         let body: SourceSettings = try await store.completingPreviews(try request.json(for: SourceAPI.set), of: key)
         try permitSetting(caller)
+        try ProjectJob.check(environment: body.environment, in: key.namespace)
+        if body.environment != nil { try await backend.core.require(.level9) }
         try await backend.readBarrier(.linearizable)
         let grant: StoredGrant = try await backend.currentGrant() ?? plainGrant(of: caller)
         let (secrets, count, hasEnv, owner): ([String], Int, Bool, Caller?) = try await backend.state.read { view in

@@ -41,6 +41,13 @@ struct SourceStore: Sendable {
         }
         view.variables = try await VariableStore(backend: backend, key: key).names()
         view.previewVariables = try await VariableStore(backend: backend, key: key, ofPreviews: true).names()
+        let lacking: [String] = (view.variables ?? []).filter { view.previewVariables?.contains($0) == false }
+        if source.settings.previewDomain != nil, let first: String = lacking.first {
+            view.missingPreviewVariables = lacking
+            view.notes.append(
+                "previews lack these variables of the app: \(lacking.joined(separator: ", ")); give them test values: "
+                    + "hivemind app source set \(key.argument) --preview-env \(first)=VALUE")
+        }
         return view
     }
 

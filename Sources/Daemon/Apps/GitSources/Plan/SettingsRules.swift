@@ -39,7 +39,7 @@ extension SourceSettings {
         }
         let texts: [WritableKeyPath<SourceSettings, String?>] = [
             \.branch, \.path, \.interval, \.deployTimeout, \.credentials, \.knownHosts, \.ca, \.webhookSecret,
-            \.previewDomain, \.previewTtl,
+            \.previewDomain, \.previewTtl, \.environment,
         ]
         take(texts)
         // CI systems provide the branch in this form.

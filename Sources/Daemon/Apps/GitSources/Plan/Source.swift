@@ -93,6 +93,7 @@ package struct Source: Hashable, Codable, Sendable {
     package mutating func change(to new: SourceSettings, for request: SourceSettings, by grant: StoredGrant) {
         let namesFiles: Bool =
             request.git != nil || request.branch != nil || request.path != nil || new.domains != settings.domains
+            || new.environment != settings.environment
         for (index, old) in deployments.enumerated() {
             let namesValues: Bool =
                 index == 0 ? request.changesVariables : request.changesPreviewVariables || request.previewSecrets != nil

@@ -11,9 +11,16 @@ extension Deployer {
 
     /// Gives each service with a built image the digest of that build. The name may mean another image by now: another
     /// namespace has built it too, or the app's namespace has an image of its own with that name.
-    func chooseImages(of spec: AppSpec, _ request: PutAppRequest, isPlan: Bool) async throws
+    func chooseImages(of spec: AppSpec, _ request: PutAppRequest, _ promotion: ImagePromotion?, isPlan: Bool)
+        async throws
         -> (ImageChoice.ChosenApp, [String: ImagePlanView])
     {
+        if let promotion {
+            var request: PutAppRequest = request
+            request.pull = (request.pull ?? [:]).merging(promotion.sources.mapValues { _ in .missing }) { $1 }
+            return try await choose(
+                try promotion.pinning(spec), namedAs: spec, request, promotion.sources, isPlan: isPlan)
+        }
         let built = Dictionary((request.built ?? [:]).map { (NodeBackend.fullName($0.key), $0.value) }) { $1 }
         // A service that is not part of the deploy has its digest.
         let digests = spec.services.map { $0.imageDigest == nil ? built[NodeBackend.fullName($0.image)] : nil }
@@ -28,7 +35,15 @@ extension Deployer {
             pinned.services[index].image = "\(try ImageReference(spec.services[index].image).name)@\(digest)"
         }
         guard pinned != spec else { return byName }
-        var (chosen, views) = try await chooseImagesByName(of: try Validation.app(pinned), request, isPlan: isPlan)
+        return try await choose(pinned, namedAs: spec, request, [:], isPlan: isPlan)
+    }
+
+    private func choose(
+        _ pinned: AppSpec, namedAs spec: AppSpec, _ request: PutAppRequest, _ sources: [String: ServiceSpec],
+        isPlan: Bool
+    ) async throws -> (ImageChoice.ChosenApp, [String: ImagePlanView]) {
+        var (chosen, views) = try await chooseImagesByName(
+            of: try Validation.app(pinned), request, sources: sources, isPlan: isPlan)
         for (index, service) in spec.services.enumerated() { chosen.spec.services[index].image = service.image }
         return (chosen, views)
     }

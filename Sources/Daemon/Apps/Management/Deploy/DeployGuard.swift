@@ -23,6 +23,15 @@ struct DeployGuard: Sendable {
 
     var values: EmptiedValues { EmptiedValues(present: present, last: present.isEmpty ? nil : last) }
 
+    /// Without its own files, an environment would get the variables and domains of production.
+    func keepEnvironment(of request: PutAppRequest) throws(Problem) {
+        guard request.project != nil, let name: String = present.environment, request.services.environment == nil
+        else { return }
+        throw Problem(
+            .conflict, "app `\(key.name)` was deployed as environment `\(name)`: nothing was changed",
+            hint: "deploy it with `hivemind up --environment \(key.namespace)`")
+    }
+
     /// The routes of an earlier `--domain` stay until `route rm`. Only the editor lists all domains.
     func keepDomains(in spec: inout AppSpec, of request: inout PutAppRequest) async throws {
         guard let project: KeptProject = request.project, project.origin != "editor" else { return }
@@ -31,8 +40,9 @@ struct DeployGuard: Sendable {
         guard let last else { return }
         let replaced: [String] = isCommit && last.origin == "git" ? last.sourceDomains ?? last.domains : []
         let texts: [String] = last.domains.filter { !replaced.contains($0) }
-        let written: [WebAddress] = try texts.map(Self.address)
-        let given: [WebAddress] = try project.domains.map(Self.address)
+        let written: [WebAddress] = try texts.map { try Self.address(of: $0).inEnvironment(present.environment) }
+        let environment: String? = spec.services.environment
+        let given: [WebAddress] = try project.domains.map { try Self.address(of: $0).inEnvironment(environment) }
         let names: ShortNames = try await ShortNames(for: written + given, in: key.namespace, backend)
         for (text, address) in zip(texts, written.map(names.completed))
         where !given.map(names.completed).contains(address) {
@@ -77,7 +87,9 @@ struct DeployGuard: Sendable {
     static func keeps(_ route: WebAddress, of key: ObjectKey, _ backend: NodeBackend) async throws -> Bool {
         guard let last: KeptProject = try await ProjectSeal(backend).lastProject(of: key) else { return false }
         let written: [WebAddress] = try last.domains.filter { last.sourceDomains?.contains($0) != true }.map(address)
-        return written.map(try await ShortNames(for: written, in: key.namespace, backend).completed).contains(route)
+        let environment: String? = try await backend.state.read { try $0.services(of: key).map(\.spec).environment }
+        let names: ShortNames = try await ShortNames(for: written, in: key.namespace, backend)
+        return written.contains { names.completed($0.inEnvironment(environment)) == route }
     }
 
     /// - Parameter domain: `DOMAIN[=SERVICE[:PORT]]`
@@ -97,6 +109,10 @@ struct DeployGuard: Sendable {
                 var route: DeclaredRoute = given
                 route.spec.users = given.spec.users ?? row.spec.users
                 route.spec.allow = given.spec.allow ?? row.spec.allow
+                if given.spec.forwardAuth == nil {
+                    route.spec.forwardAuth = row.spec.forwardAuth
+                    route.spec.forwardAuthHeaders = row.spec.forwardAuthHeaders
+                }
                 if level >= .level9 { route.markManualAccess(replacing: given) }
                 spec.services[index].routes?[place] = route
             }

@@ -11,6 +11,11 @@ extension Deployer {
     package func plan(_ request: PutAppRequest, for app: ObjectKey, _ options: Options = Options()) async throws
         -> AppPlanView
     {
+        try await namingEnvironmentFile(of: request) { try await makePlan(request, for: app, options) }
+    }
+
+    private func makePlan(_ request: PutAppRequest, for app: ObjectKey, _ options: Options) async throws -> AppPlanView
+    {
         let deploy: PreparedDeploy = try await prepare(request, for: app, options, isPlan: true)
         let services: [ServiceSpec] = deploy.command.spec.services, given: [String: String] = deploy.given
         _ = try await backend.admit(.putApp(deploy.command), judgesScans: false)

@@ -23,6 +23,7 @@ struct PreparedDeploy: Sendable {
     var images: [String: ImagePlanView]
     var newVolumes: Set<String>
     var warnings: [Reason]
+    var origin: ReleaseOrigin
 
     var given: [String: String] { request.given ?? [:] }
 
@@ -44,10 +45,16 @@ extension Deployer {
         }
         var request: PutAppRequest = sent
         request.services = try sent.services(of: key.name, over: present)
+        if let commit: String = sent.commit, !(7...64).contains(commit.utf8.count) || !commit.allSatisfy(\.isHexDigit) {
+            request.commit = nil
+        }
+        let promotion: ImagePromotion? = try await ImagePromotion(
+            sent, of: key, services: &request.services, present: present, backend)
         var asked: AppSpec = try Validation.app(AppSpec(key: key, services: request.services))
         try Self.judge(request, asked, by: caller)
         asked = try await DeployRoutes(backend).completingHosts(of: asked)
         let deployGuard: DeployGuard = try await DeployGuard(for: request, of: key, over: present, backend)
+        try deployGuard.keepEnvironment(of: request)
         try await deployGuard.keepDomains(in: &asked, of: &request)
         try await deployGuard.keepAccess(in: &asked)
         let canary: CanaryShare? = try request.canary.map { try CanaryShare($0) }
@@ -75,7 +82,8 @@ extension Deployer {
 
         var (chosen, images): (ImageChoice.ChosenApp, [String: ImagePlanView]) =
             options.choosesImages
-            ? try await chooseImages(of: asked, request, isPlan: isPlan) : (ImageChoice.ChosenApp(spec: asked), [:])
+            ? try await chooseImages(of: asked, request, promotion, isPlan: isPlan)
+            : (ImageChoice.ChosenApp(spec: asked), [:])
         chosen.spec = try await publishingExposedPorts(of: chosen.spec, over: present)
         let unbuilt: [String] = asked.services.map(\.image).filter { isPlan && request.given?["image/\($0)"] != nil }
         command.spec = try await DeployRoutes(backend).prepareRoutes(
@@ -92,7 +100,8 @@ extension Deployer {
         let taken: [Reason] = try await PortConflicts(backend).takenPorts(chosen.spec.services)
         return PreparedDeploy(
             request: request, version: version, present: present, asked: asked, chosen: chosen, command: command,
-            images: images, newVolumes: newVolumes, warnings: chosen.doubts + shared + taken)
+            images: images, newVolumes: newVolumes, warnings: chosen.doubts + shared + taken,
+            origin: promotion?.origin ?? ReleaseOrigin(commit: request.commit))
     }
 
     /// Warnings about volumes that another app writes as well.
@@ -166,12 +175,18 @@ extension Deployer {
     }
 
     /// A plan that is not strict reports a missing image instead of failing.
-    func chooseImagesByName(of spec: AppSpec, _ request: PutAppRequest, isPlan: Bool) async throws
+    /// - Parameter sources: by service, the one whose image it takes.
+    func chooseImagesByName(
+        of spec: AppSpec, _ request: PutAppRequest, sources: [String: ServiceSpec] = [:], isPlan: Bool
+    ) async throws
         -> (ImageChoice.ChosenApp, [String: ImagePlanView])
     {
         let given: [String: String] = isPlan ? request.given ?? [:] : [:],
             pull: [String: PullPolicy] = request.pull ?? [:]
-        let owned: AppSpec = try await ImageChoice(backend).withImageOwners(spec, pull: pull)
+        var owned: AppSpec = try await ImageChoice(backend).withImageOwners(spec, pull: pull)
+        for (index, service) in owned.services.enumerated() {
+            if let source: ServiceSpec = sources[service.name] { owned.services[index].imageOwner = source.imageOwner }
+        }
         let built: Set<String> = Set(spec.services.filter { given["image/\($0.image)"] != nil }.map(\.name))
         let isLenient: Bool = isPlan && request.strict != true
         let views = Mutex<[String: ImagePlanView]>([:])

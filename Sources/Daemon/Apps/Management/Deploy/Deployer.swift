@@ -59,6 +59,12 @@ package struct Deployer: Sendable {
     package func apply(_ request: PutAppRequest, for app: ObjectKey, _ options: Options = Options()) async throws
         -> Written<AppView>
     {
+        try await namingEnvironmentFile(of: request) { try await attempt(request, for: app, options) }
+    }
+
+    private func attempt(_ request: PutAppRequest, for app: ObjectKey, _ options: Options) async throws -> Written<
+        AppView
+    > {
         for attempt in 1...Self.attemptsMax {
             let needsNewest: Bool = attempt > 1 || request.isPartial || options.plan != nil
             if needsNewest { try await backend.catchUp() }
@@ -104,6 +110,7 @@ package struct Deployer: Sendable {
         if !deploy.warnings.isEmpty { written.value.warnings = (written.value.warnings ?? []) + deploy.warnings }
         if deploy.version != nil { written.value.losses = [] }
         if case .rollout(let id, let created) = effect { (written.operation, written.created) = (id, created) }
+        if let id: String = written.operation { try await deploy.origin.save(forRollout: id, of: key, backend) }
         guard let id = written.operation, !written.created else { return written }
         // The state adjusts a release, and the app may have a newer one by now.
         let release: [ServiceSpec]? = try await backend.state.read { view in

@@ -25,7 +25,8 @@ struct DeployRoutes: Sendable {
         var spec: AppSpec = given
         for (index, service) in given.services.enumerated() where service.labels["hivemind.import"] == nil {
             for (place, route) in (service.routes ?? []).enumerated() {
-                spec.services[index].routes?[place].address = names.completed(route.webAddress).description
+                let address: WebAddress = route.webAddress.inEnvironment(service.labels[ServiceSpec.environmentLabel])
+                spec.services[index].routes?[place].address = names.completed(address).description
             }
         }
         // A short and a full name can be the same address.
@@ -68,7 +69,7 @@ struct DeployRoutes: Sendable {
     private func adding(_ domains: [String], to given: AppSpec) async throws -> AppSpec {
         guard !domains.isEmpty else { return given }
         let key: ObjectKey = given.key
-        let written: [WebAddress] = try domains.map { try WebAddress($0) }
+        let written: [WebAddress] = try domains.map { try WebAddress($0).inEnvironment(given.services.environment) }
         let names: ShortNames = try await ShortNames(for: written, in: key.namespace, backend)
         let addresses: [WebAddress] = Set(written.map(names.completed)).sorted()
         let (present, manual): ([ServiceSpec], [WebAddress]) = try await backend.state.read { view in

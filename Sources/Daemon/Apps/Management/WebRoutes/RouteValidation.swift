@@ -19,6 +19,7 @@ struct RouteValidation: Sendable {
         _ spec: WebRouteSpec, for domain: String, in namespace: String, files: [AppFile] = []
     ) async throws {
         try await refuseSharedNames(domain)
+        try await refuseForeignLogin(spec, in: namespace)
         let certificates = WebCertificates(seal: backend.seal)
         func text(_ name: String) async throws -> String {
             if let data = files.first(where: { $0.key == FileKey(.secret, name) })?.data {
@@ -52,6 +53,26 @@ struct RouteValidation: Sendable {
                     "users")
             }
         }
+    }
+
+    /// The proxy calls the URL from the node and shows the answer, so a tenant must not aim it at other services.
+    /// With HTTPS, the server has to prove its name.
+    private func refuseForeignLogin(_ spec: WebRouteSpec, in namespace: String) async throws {
+        guard let caller: Caller = try RequestContext.required()?.caller, caller.namespace != nil,
+            let location = spec.forwardAuth.flatMap(ForwardAuth.Location.init), !location.isHTTPS
+        else { return }
+        let names: [[String]] = location.fullNames(from: ObjectKey(namespace: namespace, name: spec.app))
+        if location.isInternal, names[0].last == namespace { return }
+        // A caller without that limit has chosen the URL for this namespace, or for the source of this preview.
+        let places: [String] = [namespace, ImageChoice.lender].compactMap(\.self)
+        let known: [WebRouteRow] = try await backend.state.read { try places.flatMap($0.webRoutes(namespace:)) }
+        if known.contains(where: { $0.spec.forwardAuth == spec.forwardAuth }) { return }
+        throw Problem(
+            .forbidden,
+            "\(caller) is limited to namespace `\(namespace)` and may not use `\(location.host)` for logins",
+            hint: "use http://SERVICE:PORT, http://SERVICE.APP.\(namespace).hive.internal:PORT or an https:// URL; "
+                + "or have an operator without that limit set this URL once"
+        ).at("forward_auth")
     }
 
     /// All namespaces share the cluster domain. One of them may take neither the whole of it nor names below another's.

@@ -52,6 +52,7 @@ public struct WebPlan: Hashable, Sendable {
         let sleepers = try state.autoscalers().filter { $0.rule.min == 0 }
         let hasTraceTarget: Bool = try exportsTraces(state)
         let inheritance: RouteInheritance = try RouteInheritance(state)
+        var trusted: [ObjectKey: Set<String>] = [:]
         for row in rows {
             let domain = row.address.domain
             var isBelieved = false
@@ -103,9 +104,30 @@ public struct WebPlan: Hashable, Sendable {
             if let secret = access.users, secret.namespace != row.namespace {
                 target.spec.headers = (row.spec.headers ?? [:]).merging(["Authorization": ""]) { own, _ in own }
             }
+            target.forwardAuth = access.forwardAuth
+            if let login: ForwardAuth = access.forwardAuth {
+                target.forwardAuthServer = try server(of: login, state, own: node)
+                for goal in row.spec.goals {
+                    trusted[ObjectKey(namespace: row.namespace, name: goal.app), default: []]
+                        .formUnion(login.passedHeaders)
+                }
+            }
             plan.routes.append(Route(target: target, users: users))
         }
+        // An app cannot tell by which route a request came, so its public routes must drop these headers too.
+        for (index, route) in plan.routes.enumerated() where !trusted.isEmpty {
+            let apps: [ObjectKey] = route.target.spec.goals.map {
+                ObjectKey(namespace: route.target.namespace, name: $0.app)
+            }
+            plan.routes[index].target.trustedHeaders = Set(apps.flatMap { trusted[$0] ?? [] }).sorted()
+        }
         return plan
+    }
+
+    private static func server(of login: ForwardAuth, _ state: StateView, own: NodeID) throws -> IPv4Address? {
+        guard let service: ServiceRow = try state.service(behind: login) else { return nil }
+        let spec: WebRouteSpec = WebRouteSpec(app: service.app.name)
+        return try servers(of: service, state.services(of: service.app), spec, state, own: own).first
     }
 
     /// Whether the spans of routes have a destination.

@@ -30,7 +30,7 @@ enum RecordImport: Sendable {
             "admission_policy image_scanner image_scan image_findings discovery fleet docker-network docker-volume",
             .whole
         ),
-        ("template_source template_part app_secret_marks", .whole),
+        ("template_source template_part app_secret_marks release_origin", .whole),
         ("hub model_license model_traits weights_use", .whole),
         // Used tokens stay used.
         ("oidc_source oidc_used token_rotation", .whole),

@@ -17,6 +17,7 @@ enum RouteSchema {
         Field("spec", .object(.routeSpec), "Settings, as in `PUT /v1/routes/{name}`.", isRequired: true),
         Field("keeps_users", .flag, "A deploy of this route without `users` keeps them."),
         Field("keeps_allow", .flag, "A deploy of this route without `allow` keeps it."),
+        Field("keeps_forward_auth", .flag, "A deploy of this route without `forward_auth` keeps it."),
     ]
 
     static let share: [Field] = target + [Field("weight", weight, "Its part of the requests.", isRequired: true)]
@@ -34,11 +35,15 @@ enum RouteSchema {
             Field("body_bytes_max", .number(1...Int64.max), "Maximum size of a request body."),
             Field("requests_per_second", .number(1...1_000_000), "Rate limit for each client."),
             Field("users", .text(), "Secret with a password file."),
+            Field("forward_auth", .text(most: 1000), "URL of a service that decides whether a request may pass."),
+            Field("forward_auth_headers", .list(.text(), most: 50), "More headers of its answer that the app gets."),
             Field("allow", .list(.text(), most: 200), "Client networks that have access."),
-            Field("public", .flag, "Do not inherit `users` and `allow` from other routes."),
+            Field("public", .flag, "Do not inherit the login and `allow` from other routes."),
             Field("sticky", .flag, "Keep a browser on one replica."),
             Field("balance", .words(WebRouteSpec.Balance.allCases.map(\.rawValue)), "How a replica is chosen."),
             Field("headers", .map(.text(), most: 50), "Headers that are set on requests."),
+            Field("response_headers", .map(.text(), most: 50), "Headers that are set on responses."),
+            Field("compress", .flag, "Compress text responses."),
             Field("http2", .flag, "The app speaks HTTP/2 without TLS."),
             Field("proxy_protocol", .flag, "The app reads the PROXY protocol."),
             Field("log_queries", .flag, "Keep query strings in the request log."),

@@ -189,7 +189,7 @@ function drawTop(me) {
   const isShort = state === 'waiting' && away < 2;
   patch(link, [h('i.dot', { class: isShort ? 'good' : tone, 'aria-hidden': 'true' }), h('span', isShort ? 'Live' : word, !isShort && state === 'waiting' && h('span', { 'aria-hidden': 'true' }, ` for ${span(away)}`))]);
   link.dataset.state = isShort ? 'live' : state;
-  document.getElementById('place').textContent = me ? known.status?.node ?? me.node ?? '' : '';
+  document.getElementById('place').textContent = me && (known.status?.node ?? me.node) ? `via node ${known.status?.node ?? me.node}` : '';
   patch(document.querySelector('#cluster span'), [me ? clusterName() : '']);
 }
 

@@ -96,7 +96,7 @@ struct ClusterBuild {
             }
             let ignoreFiles: [String] = given.ignoreFiles(dockerfile: given.dockerfileText == nil ? file : nil)
             (build.file, build.dockerfileText) = (nil, dockerfile)
-            build.ignoreText = ignoreFiles.lazy.compactMap { text(at: $0) }.first
+            build.ignoreText = given.ignoreText ?? ignoreFiles.lazy.compactMap { text(at: $0) }.first
         }
         build.logins = logins(for: build)
         return build

@@ -89,9 +89,14 @@ extension ImageBuild {
 
     /// Builds the image on the cluster, or else on this machine.
     package func run(_ client: Client, _ terminal: Terminal) async throws -> Answer<ItemList<ImageSummary>> {
+        // The files of an archive are already here.
+        let build: ImageBuild =
+            try terminal.laptopPath == nil ? self : LaptopFiles.current?.localBuild(self, terminal) ?? self
         let cluster: ClusterBuild = ClusterBuild(client: client, terminal: terminal)
-        guard let builder = try await cluster.builder(for: self) else { return try await runHere(client, terminal) }
-        let images: ItemList<ImageSummary> = try await cluster.run(self, on: builder)
+        guard let builder = try await cluster.builder(for: build) else {
+            return try await build.runHere(client, terminal)
+        }
+        let images: ItemList<ImageSummary> = try await cluster.run(build, on: builder)
         return Answer(value: images, body: Array(try JSON.encode(images)), status: 200)
     }
 

@@ -14,6 +14,10 @@ package final class PortListener: Sendable {
     ///   - port: 0 for one that is free.
     ///   - remote: where its connections lead.
     package init(_ address: IPv4Address, _ port: UInt16, to remote: UInt16) throws(CLIError) {
+        if let laptop: Laptop = Laptop.current {
+            (self.port, socket) = (try laptop.ask("listen", ["\(address)", "\(port)"]), -1)
+            return
+        }
         let socket = StreamSocket.open(family: AF_INET)
         var one: Int32 = 1
         setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &one, 4)
@@ -43,10 +47,16 @@ package final class PortListener: Sendable {
 
     /// The next connection, waited for; nil when there can be none any more.
     package func next() async -> ForwardedConnection? {
-        let socket = socket
+        // The launcher answers this request when a connection arrives, and then relays it.
+        let waiting: Int32? = try? Laptop.current?.open("accept", ["\(port)"])
+        let socket: Int32 = waiting ?? socket
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 let status = PlainThread.start {
+                    guard waiting == nil else {
+                        let relayed: ForwardedConnection = ForwardedConnection(socket)
+                        return continuation.resume(returning: Laptop.frame(on: socket) == nil ? nil : relayed)
+                    }
                     var connection: Int32
                     repeat {
                         connection = accept(socket, nil, nil)
@@ -66,7 +76,7 @@ package final class PortListener: Sendable {
 package final class ForwardedConnection: Sendable {
     private let socket: Int32
 
-    init(_ socket: Int32) {
+    package init(_ socket: Int32) {
         self.socket = socket
         var one: Int32 = 1
         setsockopt(socket, Int32(IPPROTO_TCP), TCP_NODELAY, &one, 4)

@@ -19,7 +19,7 @@ enum PublicRoute {
             let close = FixAction(.routeCreate, [address], namespace: row.app.namespace, options: [("no-public", "")])
             return Finding(
                 "route_public", Finding.Object("route", namespace: row.namespace, name: address),
-                "route `\(address)` lacks the \(missing.users == nil ? "address list" : "login") of `\(origin)`",
+                "route `\(address)` lacks the \(missing.usersFrom == nil ? "address list" : "login") of `\(origin)`",
                 severity: .warning, fix: "close it, or confirm it with --public (`public: true` in a Compose file)",
                 command: "\(close)")
         }

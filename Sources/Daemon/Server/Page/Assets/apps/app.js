@@ -5,7 +5,7 @@ import { draw, h, icon } from '../base/dom.js';
 import { all, can, isRead, known, need, one, tasks } from '../base/state.js';
 import { answering, appState, bytes, hostText, imagesOf, needsLook, percent, plural, prose, readyText, shortImage, state, taskState, when } from '../base/words.js';
 import { appFiles, volumeLink } from '../data/files.js';
-import { backupCell, riskOf } from '../data/risks.js';
+import { backupCell, riskOf, standbyOf } from '../data/risks.js';
 import { newConfig, newSecret } from '../data/secrets.js';
 import { gitNotice, isLone } from '../deploy/plan.js';
 import { outdatedNote } from '../images/updates.js';
@@ -17,6 +17,7 @@ import { button, empty, facts, note, refused, small, tabs, waiting, why } from '
 import { buttons, loaded, onDemand } from '../widgets/views.js';
 import { addressOf, appLink, isDatabase, isOneShot, mainService, originOf, progress, remove, rename, restart, rollback, scale, start, stop } from './apps.js';
 import { autoscaling } from './autoscale.js';
+import { currentRelease, environments, releasesOf } from './environments.js';
 import { cronLink, newSchedule, runJob } from './jobs.js';
 import { replicaName, replicaView } from './replica.js';
 import { shellOf, shellView } from './shell.js';
@@ -162,7 +163,7 @@ function services(app, mine, causes) {
 function volumes(app) {
   const mine = all('volume').filter(volume => volume.namespace === app.namespace && volume.used_by.includes(app.name) && riskOf(volume)?.kind !== 'database');
   return mine.length > 0 && h('section', { key: 'volumes', 'data-test': 'app-volumes' }, h('h3', 'Volumes'), small(['Volume', 'Node', 'Backup'], mine.map(volume => ({
-    key: volume.name, cells: [h('a', { href: volumeLink(volume) }, volume.name), volume.node ? nodeLinks([volume]) : '–', backupCell(volume)] })), { label: 'Volumes' }));
+    key: volume.name, cells: [h('a', { href: volumeLink(volume) }, volume.name), [volume.node ? nodeLinks([volume]) : '–', standbyOf(volume) && h('small', `standby ${standbyOf(volume).status.node ?? 'pending'}`)], backupCell(volume)] })), { label: 'Volumes' }));
 }
 
 function overview(app, mine) {
@@ -180,7 +181,7 @@ function overview(app, mine) {
     !causes.length && app.reason && why(app.reason, appState(app).tone), app.asleep && wake(app),
     (app.warnings ?? []).filter(reason => !causes.some(cause => cause.message.includes(reason.message))).map(reason => why(reason)),
     !causes.some(cause => cause.failed_release) && failure(app),
-    outdatedNote(app), services(app, mine, causes), h('div.halves', { key: 'parts' }, appRoutes(app), databases(app), volumes(app), schedules(app)),
+    outdatedNote(app), environments(app), services(app, mine, causes), h('div.halves', { key: 'parts' }, appRoutes(app), databases(app), volumes(app), schedules(app)),
     h('section', h('h3', 'Resource usage'), appCharts(app)),
     h('section', h('header.split', h('h3', 'Details'), rename.button(app)), facts([
       images.length === 1 && ['Image', h('code', images[0])], ['Release', wentBack(app) ? `previous (rolled back from ${app.release}), ` : `${app.release}, `, when(app.updated_at)],
@@ -201,11 +202,6 @@ function history(app) {
   const found = need(`timeline/${app.namespace}/${app.name}`, () => get('/v1/timeline', { app: app.name, namespace: app.namespace, limit: 200 }), { every: 8000 });
   return h('div.pad', loaded(found, ({ items }) => (items.length ? timeline(items, true) : empty('No events yet.'))));
 }
-
-const releasesOf = app => need(`releases/${app.namespace}/${app.name}`, () => get(at('apps', app, 'releases'), { namespace: app.namespace, consistency: 'local' }), { stamp: `${app.version}${app.rollout?.state}` });
-
-/** The API marks the newest release as current even if the app was rolled back from it. */
-const currentRelease = items => (items[0]?.state === 'rolled_back' ? items.find(release => release.state === 'succeeded') : items.find(release => release.current));
 
 function releases(app) {
   const found = releasesOf(app), items = found.value?.items ?? [], current = currentRelease(items);

@@ -65,10 +65,32 @@ export function addressOf(app) {
   return first ? [first.domain.startsWith('*') ? first.domain : link(first.url.split('#')[0], first.domain), others.length > 0 && h('small', `+${others.length}`)] : portLinks(app).slice(0, 3);
 }
 
+const isEnvironment = app => app.services.some(({ spec }) => spec.labels?.['hivemind.environment']);
+const rank = app => ['default', 'prod', 'production'].indexOf(app.namespace);
+let grouped = {};
+/** The environments of each app that has some, by its name, with production last. The app of `default` counts as one. */
+function groups() {
+  const apps = all('app');
+  if (grouped.apps === apps) return grouped;
+  const byName = new Map();
+  for (const app of apps.filter(one => isEnvironment(one) || one.namespace === 'default')) byName.set(app.name, [...byName.get(app.name) ?? [], app]);
+  for (const group of byName.values()) group.sort((a, b) => rank(a) - rank(b) || a.namespace.localeCompare(b.namespace));
+  grouped = { apps, byName, rows: apps.filter(app => !byName.get(app.name)?.slice(0, -1).includes(app)) };
+  return grouped;
+}
+export function environmentsOf(app) {
+  const group = groups().byName.get(app.name) ?? [];
+  return group.some(other => other.namespace === app.namespace) ? group : [app];
+}
+
+export const releaseOf = app => (app.rollout?.state === 'rolled_back' ? `before ${app.release}` : app.release);
+const inAny = fits => app => environmentsOf(app).some(fits);
+
 function versionCell(app) {
-  const images = imagesOf(app), { commit, subject } = originOf(app);
+  const images = imagesOf(app), { commit, subject } = originOf(app), group = environmentsOf(app);
+  if (group.length > 1) return group.map(one => h('a.port', { key: one.namespace, href: appLink(one), title: `Release ${releaseOf(one)}` }, state({ ...appState(one), word: `${one.namespace} ${originOf(one).commit?.slice(0, 7) ?? `#${one.release}`}` })));
   if (commit) return h('span', { title: commit }, h('code', commit.slice(0, 7)), ` ${subject ?? ''}`);
-  return h('span', { title: images.join('\n'), class: images.length > 1 ? 'dim' : 'mono' }, images.length > 1 ? plural(app.services.length, 'service') : shortImage(app.image));
+  return h('span', { title: images.join('\n'), class: images.length > 1 ? 'dim' : 'mono' }, images.length > 1 ? `Release ${releaseOf(app)}, ${plural(app.services.length, 'service')}` : shortImage(app.image));
 }
 
 const isAlive = app => app.status !== 'deleting';
@@ -191,9 +213,9 @@ const newApp = test => can('PUT /v1/apps/{name}') && button('New app', { icon: '
 
 export function appList() {
   return table({
-    id: 'apps', label: 'Apps', items: all('app'), isRead: isRead('app'), keyOf, href: app => appLink(app),
-    stamp: origins(), words: app => [app.name, app.namespace, ...originOf(app).domains.map(route => route.domain), originOf(app).commit, appState(app).word, ...app.ports.map(port => String(port.host_port ?? '')), ...app.services.flatMap(service => [service.name, service.image])],
-    chips: [{ id: '', name: 'All' }, { id: 'look', name: 'Needs attention', fits: needsLook }, { id: 'busy', name: 'In progress', fits: app => appState(app).tone === 'busy' }, { id: 'idle', name: 'Stopped', fits: app => app.stopped }, { id: 'asleep', name: 'Scaled to zero', fits: app => app.asleep }],
+    id: 'apps', label: 'Apps', items: groups().rows, isRead: isRead('app'), keyOf, href: app => appLink(app),
+    stamp: origins(), words: app => [app.name, ...environmentsOf(app).flatMap(one => [one.namespace, ...originOf(one).domains.map(route => route.domain), originOf(one).commit]), appState(app).word, ...app.ports.map(port => String(port.host_port ?? '')), ...app.services.flatMap(service => [service.name, service.image])],
+    chips: [{ id: '', name: 'All' }, { id: 'look', name: 'Needs attention', fits: inAny(needsLook) }, { id: 'busy', name: 'In progress', fits: inAny(app => appState(app).tone === 'busy') }, { id: 'idle', name: 'Stopped', fits: inAny(app => app.stopped) }, { id: 'asleep', name: 'Scaled to zero', fits: inAny(app => app.asleep) }],
     columns: [
       { id: 'name', name: 'Name', width: 'minmax(140px, 1.3fr)', narrow: 'minmax(0, 1fr)', by: app => app.name, cell: app => [h('a', { href: appLink(app) }, app.name), app.namespace !== 'default' ? h('small', app.namespace) : isNarrow.matches && h('small', originOf(app).domains[0]?.domain)] },
       { id: 'state', name: 'State', width: '130px', narrow: '112px', by: app => ['bad', 'warn', 'busy', 'good', 'idle'].indexOf(appState(app).tone), cell: app => state(appState(app)) },

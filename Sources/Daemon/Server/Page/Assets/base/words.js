@@ -43,7 +43,7 @@ export function ago(time) {
 export const when = time => (time ? h('time', { datetime: time, title: moment(time) }, ago(time)) : h('span.dim', '–'));
 
 /** Text with `commands` in it. */
-export const prose = text => String(text ?? '').split('`').map((part, at) => (at % 2 ? h('code', part) : part));
+export const prose = text => String(text ?? '').split('`').map((part, at) => (at % 2 ? h('code', part) : part.replace(/\d{4}-\d\d-\d\dT[\d:.]{8,12}Z/g, moment)));
 
 const tones = { good: 'healthy', warn: 'warning', bad: 'error', busy: 'in progress', idle: 'inactive' };
 /** Its shape says as much as its colour. */

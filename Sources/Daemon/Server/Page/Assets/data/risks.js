@@ -17,6 +17,9 @@ export function backupState({ if_all_die: { amount, seconds }, unprotected, warn
   return { tone: warning ? 'warn' : 'good', word: seconds ? `${span(seconds)} old` : 'Up to date' };
 }
 
+export const standbys = () => need('standbys', () => get('/v1/standbys'), { every: 3000 }).value?.items ?? [];
+export const standbyOf = volume => standbys().find(item => item.volume === volume.name && item.namespace === volume.namespace);
+
 export const riskOf = volume => readRisks().value?.items.find(item => item.namespace === volume.namespace && (item.kind === 'volume' && item.name === volume.name || item.volumes.includes(volume.name)));
 export const backupCell = volume => (riskOf(volume) ? state(backupState(riskOf(volume))) : h('span.dim', '–'));
 

@@ -13,7 +13,7 @@ import { table } from '../widgets/table.js';
 import { buttons } from '../widgets/views.js';
 import { backups, workKey } from './backups.js';
 import { files, volumeLink } from './files.js';
-import { backupCell, riskOf } from './risks.js';
+import { backupCell, riskOf, standbyOf, standbys } from './risks.js';
 
 const verb = (word, volume, ...rest) => ['volume', word, volume.name, rest, inNamespace(volume)];
 const otherNodes = (_, volume) => all('node').map(node => node.name).filter(name => name !== volume.node).sort();
@@ -69,8 +69,6 @@ const remove = action({
 // MARK: Standbys
 
 // The age of a copy changes without an event.
-const standbys = () => need('standbys', () => get('/v1/standbys'), { every: 3000 }).value?.items ?? [];
-const standbyOf = volume => standbys().find(item => item.volume === volume.name && item.namespace === volume.namespace);
 const copyAge = status => (status.age_seconds === undefined ? 'no copy yet' : `${span(status.age_seconds)} old`);
 const standbyState = ({ status }) => state({ tone: status.reason ? 'warn' : status.state === 'current' ? 'good' : 'busy', word: [status.node, copyAge(status)].filter(Boolean).join(', ') });
 

@@ -77,8 +77,8 @@ export const issuers = { local: 'the cluster\'s CA (browsers warn until they tru
 // MARK: Actions
 
 const PUT_SECRET = 'PUT /v1/secrets/{name}', DELETE_SECRET = 'DELETE /v1/secrets/{name}';
-const FLAGS = ['strip_path', 'maintenance', 'sticky', 'http2', 'proxy_protocol', 'log_queries'];
-const SETTINGS = ['app', 'service', 'port', 'weight', 'https', 'certificate', 'redirect', 'timeout_milliseconds', 'body_bytes_max', 'requests_per_second', 'users', 'public', 'balance', 'tracing', 'trace_sample_rate', 'circuit_breaker'];
+const FLAGS = ['strip_path', 'maintenance', 'sticky', 'http2', 'proxy_protocol', 'log_queries', 'compress'];
+const SETTINGS = ['app', 'service', 'port', 'weight', 'https', 'certificate', 'redirect', 'timeout_milliseconds', 'body_bytes_max', 'requests_per_second', 'users', 'forward_auth', 'public', 'balance', 'tracing', 'trace_sample_rate', 'circuit_breaker'];
 
 const servicesOf = (values, subject) => all('app').find(app => app.name === values.app && app.namespace === namespaceOf(values, subject))?.services.map(service => service.name) ?? [];
 const withNew = (options, label) => () => [...options, ...can(PUT_SECRET) ? [['new', label]] : []];
@@ -103,6 +103,9 @@ const settingFields = ownHints({
   maintenance: 'Maintenance mode: answer every request with status 503',
   ...advanced({
     allow: { label: 'Allowed client addresses', add: 'Add address range', item: { placeholder: '10.0.0.0/8', mono: true } },
+    forward_auth: { label: 'Login service', mono: true, placeholder: 'http://login:4180/', hint: 'It decides whether a request may pass.' },
+    forward_auth_headers: { label: 'More headers of the login service for the app', add: 'Add header', item: { mono: true }, when: values => values.forward_auth },
+    response_headers: { label: 'Headers to set on responses', add: 'Add header' }, compress: { label: 'Compress text responses' },
     public: { label: 'Password and addresses of the domain', short: true, placeholder: 'Default', options: [[false, 'Inherit'], [true, 'Do not inherit (public)']] },
     headers: { label: 'Headers to set on requests', add: 'Add header' },
     shares: { label: 'Other apps that share the requests', add: 'Add app', item: { fields: ownHints({
@@ -140,12 +143,13 @@ function newSecrets(values, subject) {
 function specOf(values, secrets) {
   const filled = value => (Object.keys(value ?? {}).length ? value : undefined);
   return { ...Object.fromEntries([...SETTINGS.map(key => [key, values[key]]), ...FLAGS.map(key => [key, values[key] || undefined]), ...secrets.map(secret => [secret.setting, secret.name])]),
-    allow: filled(values.allow), headers: filled(values.headers), shares: filled(values.shares) };
+    allow: filled(values.allow), headers: filled(values.headers), response_headers: filled(values.response_headers), forward_auth_headers: filled(values.forward_auth_headers), shares: filled(values.shares) };
 }
 
+const headerTexts = headers => Object.entries(headers ?? {}).map(([name, value]) => `${name}: ${value}`);
 const routeFlags = spec => flags({
   app: spec.app, service: spec.service, port: spec.port, https: spec.https !== 'auto' && spec.https, certificate: spec.certificate, users: spec.users, rate: spec.requests_per_second,
-  redirect: spec.redirect, allow: spec.allow, header: Object.entries(spec.headers ?? {}).map(([name, value]) => `${name}: ${value}`),
+  redirect: spec.redirect, allow: spec.allow, header: headerTexts(spec.headers), 'response-header': headerTexts(spec.response_headers), 'forward-auth': spec.forward_auth, 'forward-auth-header': spec.forward_auth_headers,
   weight: spec.shares && [{ app: spec.app, weight: spec.weight }, ...spec.shares].map(({ app, service, port, weight }) => `${app}${service ? `/${service}` : ''}${port ? `:${port}` : ''}=${weight}`),
   timeout: millisecondsText(spec.timeout_milliseconds), 'max-body': sizeText(spec.body_bytes_max), balance: spec.balance, ...Object.fromEntries(FLAGS.map(key => [key.replace('_', '-'), spec[key]])),
   public: spec.public, 'no-public': spec.public === false, tracing: spec.tracing, 'no-tracing': spec.tracing === false, 'trace-sample-rate': spec.trace_sample_rate, 'circuit-breaker': spec.circuit_breaker });
@@ -178,7 +182,7 @@ const routeForm = {
 };
 
 const exampleRoute = { domain: 'shop.example.com', path: '/', namespace: 'default', app: 'web', tracing: false, weight: 80, shares: [{ app: 'next', port: 81, weight: 20 }],
-  headers: { 'X-Team': 'a b' }, allow: ['10.0.0.0/8'], timeout_milliseconds: 90_000, body_bytes_max: 1 << 20, sticky: true, strip_path: true, http2: true, proxy_protocol: true, log_queries: true };
+  headers: { 'X-Team': 'a b' }, allow: ['10.0.0.0/8'], timeout_milliseconds: 90_000, body_bytes_max: 1 << 20, forward_auth: 'http://login:4180/', forward_auth_headers: ['X-Team'], response_headers: { Server: '' }, compress: true, sticky: true, strip_path: true, http2: true, proxy_protocol: true, log_queries: true };
 
 /** The subject, if any, has the `namespace` and the `app`. */
 export const addRoute = action({
@@ -248,7 +252,7 @@ function overview(route) {
   const { namespace } = route, rates = traffic()?.get(nameOf(route)), secret = name => h('a', { href: link('secrets', { namespace, name }) }, name);
   const warnings = need(`routes/${idOf(route)}`, () => get(at('routes', nameOf(route)), { namespace }), { stamp: route.version, every: 30_000 }).value?.warnings ?? [];
   const options = [[route.public, 'public'], [route.strip_path, 'path removed'], [route.sticky, 'sticky sessions'], [route.balance === 'least-connections', 'least connections'], [route.http2, 'HTTP/2 to the app'],
-    [route.proxy_protocol, 'PROXY protocol'], [route.log_queries, 'query strings logged'], [route.circuit_breaker, 'circuit breaker']].filter(([isOn]) => isOn).map(([, text]) => text);
+    [route.proxy_protocol, 'PROXY protocol'], [route.log_queries, 'query strings logged'], [route.circuit_breaker, 'circuit breaker'], [route.compress, 'compression']].filter(([isOn]) => isOn).map(([, text]) => text);
   return h('div.pad', why(route.reason, route.state === 'ready' ? 'warn' : routeState(route).tone), warnings.map(message => why({ message })),
     route.maintenance ? note('warn', h('p', 'The route is in maintenance mode. Clients get status 503.'))
       : errorShare(route) >= 0.05 && note('bad', h('p', `${Math.round(errorShare(route) * 100)} % of the requests in the last minute got a status of 500 or above. `, h('a', { href: appLink({ name: route.app, namespace }) }, 'See the app'))),
@@ -261,11 +265,12 @@ function overview(route) {
         route.certificate_source === 'local' && h('div', h('a', { href: '#/https' }, 'Get a trusted certificate'))],
       route.certificate_reason && ['Why not from ACME', prose(route.certificate_reason.message)],
       route.redirect && ['Redirects to', h('code', route.redirect)], route.users && ['Password', 'users in secret ', secret(route.users)],
+      route.forward_auth && ['Login service', h('code', route.forward_auth)], route.inherited?.forward_auth && ['Login service', `inherited from ${route.inherited.users_from}`],
       route.inherited?.users && ['Password', `inherited from ${route.inherited.users_from}`],
       route.inherited?.allow && ['Allowed addresses', `${route.inherited.allow.join(', ')}, inherited from ${route.inherited.allow_from}`],
       route.allow && ['Allowed addresses', route.allow.join(', ')], route.requests_per_second && ['Rate limit', `${plural(route.requests_per_second, 'request')} per second per client`],
       route.timeout_milliseconds && ['Response timeout', span(route.timeout_milliseconds / 1000)], route.body_bytes_max && ['Maximum request size', bytes(route.body_bytes_max)],
-      route.headers && ['Headers set', Object.keys(route.headers).join(', ')], options.length > 0 && ['Options', options.join(', ')],
+      route.headers && ['Headers set', Object.keys(route.headers).join(', ')], route.response_headers && ['Response headers', Object.keys(route.response_headers).join(', ')], options.length > 0 && ['Options', options.join(', ')],
       ['Tracing', h('span', { 'data-test': 'tracing' }, prose(tracing(route)))], ['Created', when(route.created_at)]]));
 }
 
