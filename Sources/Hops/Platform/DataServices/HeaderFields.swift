@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import HopsModel
 
 /// The target of the link with `rel="next"` in a `Link` header (RFC 8288).
 func nextLink(in header: String) -> String? {
