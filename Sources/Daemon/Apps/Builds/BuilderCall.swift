@@ -13,7 +13,9 @@ internal import Store
 internal import Synchronization
 
 enum BuilderCall: NodeCall {
-    typealias Answer = SessionCall.Answer
+    struct Answer: SessionAnswer {
+        var session: UInt64?
+    }
 
     case openBuilder(BuildTerms)
 }
