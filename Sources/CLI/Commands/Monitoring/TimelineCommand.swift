@@ -85,14 +85,12 @@ enum TimelineText {
     }
 
     static func table(_ items: [TimelineView], now: Timestamp) -> Table {
-        Table(
-            ["WHEN", .wide("TIME"), "WHO", "WHAT", "OF", "DETAIL"],
-            items.map { item in
-                [
-                    Cell(Format.age(item.at, now: now).map { "\($0) ago" }), Cell(item.at.description),
-                    Cell(actor(of: item)), Cell(item.what, paint(item)), Cell(subject(item)), Cell(detail(item)),
-                ]
-            })
+        Table(["WHEN", .wide("TIME"), "WHO", "WHAT", "OF", "DETAIL"], of: items) { item in
+            [
+                Cell(Format.age(item.at, now: now).map { "\($0) ago" }), Cell(item.at.description),
+                Cell(actor(of: item)), Cell(item.what, paint(item)), Cell(subject(item)), Cell(detail(item)),
+            ]
+        }
     }
 
     /// One of them among events, with its time first.

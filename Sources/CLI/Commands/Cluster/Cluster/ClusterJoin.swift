@@ -54,10 +54,9 @@ struct ClusterJoin: AsyncParsableCommand {
             guard !view.ready else {
                 return "this machine can join; connections to and from \(view.nodes.joined(separator: ", ")) work\n"
             }
-            return Table(
-                ["CHECK", "WHY", "WHAT HELPS"],
-                view.findings.map { [Cell($0.check.rawValue, .bad), Cell($0.message), Cell($0.hint)] }
-            ).rendered(style)
+            return Table(["CHECK", "WHY", "WHAT HELPS"], of: view.findings) {
+                [Cell($0.check.rawValue, .bad), Cell($0.message), Cell($0.hint)]
+            }.rendered(style)
         }
         guard view.ready else {
             throw CLIError(

@@ -112,11 +112,10 @@ struct ClusterRestore: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let output: Output = try global.result(scope)
+        let (client, output) = try global.connect(scope)
         let terminal: Terminal = output.terminal
         let limit: Int64? = try wait.timeout.map { try DurationParser.milliseconds($0, flag: "--timeout") }
         let request: ClusterRestoreRequest = try request(terminal)
-        let client: Client = global.client(scope)
         // A deleted app replaces nothing, so a script needs no --yes for it.
         let asks: Bool = !dryRun && !yes && (terminal.canAsk || app == nil || intoNamespace != nil)
         if asks, !terminal.canAsk { try terminal.confirm(question, yes: false) }

@@ -16,14 +16,12 @@ struct ClusterTokenList: WatchableVerb {
         let output = try global.result()
         let list = try await global.client().call(JoinTokenAPI.list)
         let items = list.value.items
-        let table = Table(
-            ["ID", "ROLE", "USES LEFT", "EXPIRES"],
-            items.map { token in
-                [
-                    Cell(token.id), Cell(token.role), Cell(token.usesLeft.map { "\($0)" } ?? "any"),
-                    Cell(token.expiresAt.description),
-                ]
-            })
+        let table = Table(["ID", "ROLE", "USES LEFT", "EXPIRES"], of: items) { token in
+            [
+                Cell(token.id), Cell(token.role), Cell(token.usesLeft.map { "\($0)" } ?? "any"),
+                Cell(token.expiresAt.description),
+            ]
+        }
         try output.show(list, name: \.id, as: table)
         output.next("cluster token create", afterReading: true)
     }

@@ -42,7 +42,7 @@ struct ContextExport: AsyncParsableCommand {
                 "hivemind context create \(name) --ssh \($0.contains("[") ? $0.singleQuoted : $0)"
             }
             ?? Self.line(name: name, addresses: context.addresses, digest: context.digest, token: exported.token)
-        try output.show(json: Array(try JSON.encode(exported)), names: [name]) { _ in
+        try output.show(encoding: exported, names: [name]) { _ in
             line + (context.namespace.map { " --namespace \($0)" } ?? "") + "\n"
         }
     }

@@ -6,8 +6,7 @@ internal import Model
 
 struct ContextList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List contexts, without their tokens.",
-        discussion: "Example:\n  hivemind context ls", aliases: ["list"])
+        verb: "ls", abstract: "List contexts, without their tokens.", example: "context ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var shown: ShowOptions
@@ -32,7 +31,7 @@ struct ContextList: WatchableVerb {
         let titles: [Table.Column] = ["", "NAME", "ADDRESSES", "TOKEN", "AUTHORITY", "NAMESPACE"]
         let columns: Int = titles.count - (views.contains { $0.namespace != nil } ? 0 : 1)
         let table = Table(Array(titles.prefix(columns)), ([local] + rows).map { Array($0.prefix(columns)) })
-        try output.show(json: Array(try JSON.encode(Shown(items: views))), names: views.map(\.name)) {
+        try output.show(encoding: Shown(items: views), names: views.map(\.name)) {
             table.rendered($0)
         }
         list.warnOfOverride(output.terminal)

@@ -7,9 +7,8 @@ internal import Model
 
 struct ContextRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete contexts and their stored tokens.",
-        discussion: "A token stays valid in its cluster until you revoke it.\n\nExample:\n  hivemind context rm prod",
-        aliases: ["delete"])
+        verb: "rm", abstract: "Delete contexts and their stored tokens.",
+        discussion: "A token stays valid in its cluster until you revoke it.\n\nExample:\n  hivemind context rm prod")
 
     @Argument(help: "Names of the contexts.", completion: .custom(completeNames)) var names: [String]
     @OptionGroup(title: "Common") var shown: ShowOptions
@@ -26,7 +25,7 @@ struct ContextRemove: AsyncParsableCommand {
             list[name] = nil
             if list.current == name { list.current = nil }
         }
-        try output.show(json: Array(try JSON.encode(["removed": name])), names: [name]) { _ in
+        try output.show(encoding: ["removed": name], names: [name]) { _ in
             "context `\(name)` deleted\n"
         }
         if let id = context.token.flatMap({ APIToken($0)?.id }) {

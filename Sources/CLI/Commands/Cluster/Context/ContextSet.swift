@@ -64,7 +64,7 @@ struct ContextSet: AsyncParsableCommand {
             saved[name] = context
             list = saved
         }
-        try output.show(json: Array(try JSON.encode(ContextView(context, list, output.terminal))), names: [name]) { _ in
+        try output.show(encoding: ContextView(context, list, output.terminal), names: [name]) { _ in
             "context `\(name)` changed\n"
         }
     }

@@ -6,8 +6,7 @@ internal import Model
 
 struct ContextShow: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "Print the name of the current context.",
-        discussion: "Example:\n  hivemind context show")
+        verb: "show", abstract: "Print the name of the current context.", example: "context show")
 
     @OptionGroup(title: "Common") var shown: ShowOptions
 
@@ -18,7 +17,7 @@ struct ContextShow: ParsableCommand {
             case .socket: Context.local
             case .context(let context): context.name
             }
-        try output.show(json: Array(try JSON.encode(["current": name])), names: [name]) { _ in "\(name)\n" }
+        try output.show(encoding: ["current": name], names: [name]) { _ in "\(name)\n" }
         // With a socket in the environment, an unreadable file of contexts does not matter.
         (try? ContextFile(output.terminal).read())?.warnOfOverride(output.terminal)
     }

@@ -26,7 +26,7 @@ struct ContextUse: AsyncParsableCommand {
         try file.update { list in
             list.current = name == Context.local ? nil : try list.required(name).name
         }
-        try output.show(json: Array(try JSON.encode(["current": name])), names: [name]) { _ in
+        try output.show(encoding: ["current": name], names: [name]) { _ in
             "switched to context `\(name)`\n"
         }
         try file.read().warnOfOverride(output.terminal, isChosen: true)

@@ -43,7 +43,7 @@ package struct LoginCommand: AsyncParsableCommand {
             list.current = name
         }
         let list: SavedContexts = try file.read()
-        try output.show(json: Array(try JSON.encode(ContextView(context, list, output.terminal))), names: [name]) { _ in
+        try output.show(encoding: ContextView(context, list, output.terminal), names: [name]) { _ in
             "logged in to \(context.shownAddresses[0]) as \(who.role)\(who.name.isEmpty ? "" : " `\(who.name)`")\n"
         }
         if let session: Context.Session = context.session {

@@ -34,7 +34,7 @@ struct CreationReport: Encodable, Sendable {
     }
 
     func show(_ output: Output) throws {
-        try output.show(json: Array(try JSON.encode(self)), names: [context]) { style in
+        try output.show(encoding: self, names: [context]) { style in
             let rows: [[Cell]] = nodes.map { [Cell($0.name), Cell($0.address), Cell($0.publicAddress)] }
             let parts: [String?] = [
                 "cluster \(id) is ready, and `\(context)` is your current context\n",
@@ -88,7 +88,7 @@ struct PlanReport: Encodable {
     }
 
     func show(_ output: Output) throws {
-        try output.show(json: Array(try JSON.encode(self)), names: nodes.map(\.name)) { style in
+        try output.show(encoding: self, names: nodes.map(\.name)) { style in
             let rows: [[Cell]] = nodes.map {
                 [Cell($0.destination), Cell($0.name), Cell($0.address), Cell($0.steps.joined(separator: ", "))]
             }

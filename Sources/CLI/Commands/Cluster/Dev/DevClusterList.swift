@@ -31,8 +31,8 @@ struct DevClusterList: WatchableVerb {
     }
 
     static func table(_ nodes: [DevCluster.Node]) -> Table {
-        Table(
-            ["NAME", "ADDRESS", "NAMESPACE", "SOCKET"],
-            nodes.map { [Cell($0.name), Cell($0.address), Cell($0.netns), Cell($0.socket)] })
+        Table(["NAME", "ADDRESS", "NAMESPACE", "SOCKET"], of: nodes) {
+            [Cell($0.name), Cell($0.address), Cell($0.netns), Cell($0.socket)]
+        }
     }
 }

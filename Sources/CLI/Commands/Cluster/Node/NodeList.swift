@@ -24,21 +24,19 @@ struct NodeList: WatchableVerb {
             .wide("INDEX"), "VERSION", .init("DEVICES", wide: true, shown: hasDevices),
             .init("PUBLIC ADDRESS", shown: hasPublic),
         ]
-        let table = Table(
-            columns,
-            nodes.value.items.map { node in
-                [
-                    Cell(node.name), Cell(node.id.raw), node.stateCell,
-                    Cell(node.leader ? "\(node.role), leader" : node.role), Cell(node.address),
-                    Cell(node.subnet.description), Cell(node.allocated.tasks),
-                    Cell(
-                        "\(Format.cpu(millis: node.allocated.cpuMillis))/\(Format.cpu(millis: node.capacity.cpuMillis))"
-                    ),
-                    Cell(
-                        "\(Format.bytes(node.allocated.memoryBytes)) of \(Format.bytes(node.capacity.memoryBytes))"),
-                    Cell(node.appliedIndex), Cell(node.version), Cell(node.deviceCounts), Cell(node.publicAddress),
-                ]
-            })
+        let table = Table(columns, of: nodes.value.items) { node in
+            [
+                Cell(node.name), Cell(node.id.raw), node.stateCell,
+                Cell(node.leader ? "\(node.role), leader" : node.role), Cell(node.address),
+                Cell(node.subnet.description), Cell(node.allocated.tasks),
+                Cell(
+                    "\(Format.cpu(millis: node.allocated.cpuMillis))/\(Format.cpu(millis: node.capacity.cpuMillis))"
+                ),
+                Cell(
+                    "\(Format.bytes(node.allocated.memoryBytes)) of \(Format.bytes(node.capacity.memoryBytes))"),
+                Cell(node.appliedIndex), Cell(node.version), Cell(node.deviceCounts), Cell(node.publicAddress),
+            ]
+        }
         try output.show(nodes, name: \.name, as: table)
         if let first = nodes.value.items.first { output.next("node info \(first.name)", afterReading: true) }
     }

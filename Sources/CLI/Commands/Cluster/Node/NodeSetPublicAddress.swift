@@ -32,10 +32,9 @@ struct NodeSetPublicAddress: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let output = try global.result()
+        let (client, output) = try global.connect()
         var patch = NodePatch()
         patch.publicAddresses = addresses
-        let client: Client = global.client()
         try await client.requireSupportedCluster()
         let view = try await client.call(NodeAPI.patch, node, body: patch)
         let found: [String] = view.value.publicAddresses ?? []

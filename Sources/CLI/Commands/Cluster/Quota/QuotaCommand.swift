@@ -61,12 +61,10 @@ enum QuotaText {
     static func storage(_ quota: QuotaView) -> Table? {
         guard let stored = quota.stored else { return nil }
         let isLimited = stored.contains { $0.limit != nil }
-        return Table(
-            ["STORED", "USED", "LIMIT"],
-            StoredKind.allCases.map { kind in
-                let origin = quota.limits?[kind] != nil ? "set" : isLimited ? "default" : "none"
-                return [Cell(name(kind)), cell(kind, of: quota), Cell(origin)]
-            })
+        return Table(["STORED", "USED", "LIMIT"], of: StoredKind.allCases) { kind in
+            let origin = quota.limits?[kind] != nil ? "set" : isLimited ? "default" : "none"
+            return [Cell(name(kind)), cell(kind, of: quota), Cell(origin)]
+        }
     }
 
     private static func cell(_ used: Int64, _ limit: Int64?, _ text: (Int64) -> String) -> Cell {

@@ -20,15 +20,13 @@ struct QuotaInfo: AsyncParsableCommand {
             let answer = try await global.client(namespace: namespace).call(QuotaAPI.get, namespace)
             let view = answer.value, services = view.services ?? []
             let whole = Table(QuotaText.columns, [QuotaText.cells(view)])
-            let parts = Table(
-                ["APP", "SERVICE", "TASKS", "CPUS", "MEMORY"],
-                services.map { service in
-                    [
-                        Cell(service.app), Cell(service.service), Cell("\(service.tasks)"),
-                        Cell(service.cpuMillis.map { Format.cpu(millis: $0) }),
-                        .bytes(service.memoryBytes),
-                    ]
-                })
+            let parts = Table(["APP", "SERVICE", "TASKS", "CPUS", "MEMORY"], of: services) { service in
+                [
+                    Cell(service.app), Cell(service.service), Cell("\(service.tasks)"),
+                    Cell(service.cpuMillis.map { Format.cpu(millis: $0) }),
+                    .bytes(service.memoryBytes),
+                ]
+            }
             try output.show(json: answer.body, names: [view.namespace]) { style in
                 whole.rendered(style) + (services.isEmpty ? "" : "\n" + parts.rendered(style))
                     + (QuotaText.storage(view).map { "\n" + $0.rendered(style) } ?? "")

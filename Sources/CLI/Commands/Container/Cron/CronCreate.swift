@@ -79,10 +79,10 @@ struct CronCreate: AsyncParsableCommand {
             throw await ImageProblem.deployError(error, app: name, client: client)
         }
         let now = terminal.now()
-        try output.show(json: view.body, names: [name]) { _ in
+        try output.report(
+            view, name: name,
             "schedule `\(name)` runs \(CronText.next(view.value, now: now))"
-                + (view.value.nextAt.map { ", at \($0)" } ?? "") + "\n"
-        }
+                + (view.value.nextAt.map { ", at \($0)" } ?? ""))
         for doubt in CronText.doubts(about: schedule) { terminal.note("warning: \(doubt.printable)") }
         output.next("cron trigger \(name)", "cron info \(name)")
     }

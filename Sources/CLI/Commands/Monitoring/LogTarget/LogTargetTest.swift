@@ -21,10 +21,9 @@ struct LogTargetTest: AsyncParsableCommand {
         let trials = answer.value.items, silent = answer.value.silent ?? []
         try output.show(
             answer, names: trials.map(\.node),
-            as: Table(
-                ["NODE", "TIME", "ANSWER"],
-                trials.map { [Cell($0.node), Cell("\($0.milliseconds) ms"), Cell($0.error ?? "accepted")] }
-            ))
+            as: Table(["NODE", "TIME", "ANSWER"], of: trials) {
+                [Cell($0.node), Cell("\($0.milliseconds) ms"), Cell($0.error ?? "accepted")]
+            })
         for node in silent { output.note("note: cannot reach node `\(node.node)`: \(node.why)") }
         let failed = trials.count { $0.error != nil } + silent.count
         guard failed == 0 else {

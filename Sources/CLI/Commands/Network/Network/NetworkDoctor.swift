@@ -28,8 +28,9 @@ struct NetworkDoctor: AsyncParsableCommand {
         let table = Self.table(view.paths, now: output.terminal.now())
         let nodes = view.nodes ?? []
         let findings = nodes.flatMap { node in node.findings.map { (node.node, $0) } }
-        let own = Table(
-            ["NODE", "WHY", "WHAT HELPS"], findings.map { [Cell($0.0), Cell($0.1.message, .bad), Cell($0.1.hint)] })
+        let own = Table(["NODE", "WHY", "WHAT HELPS"], of: findings) {
+            [Cell($0.0), Cell($0.1.message, .bad), Cell($0.1.hint)]
+        }
         try output.show(json: answer.body, names: view.paths.map { "\($0.from) \($0.to)" }) { style in
             [view.paths.isEmpty ? "" : table.rendered(style), findings.isEmpty ? "" : own.rendered(style)]
                 .filter { !$0.isEmpty }.joined(separator: "\n")
@@ -63,14 +64,12 @@ struct NetworkDoctor: AsyncParsableCommand {
     /// With a column more where something is encrypted.
     private static func table(_ paths: [NetworkDoctorView.Path], now: Timestamp) -> Table {
         let isEncrypted = paths.contains { $0.lastHandshake != nil }
-        return Table(
-            ["FROM", "TO", "FINDING", .init("KEYS AGREED ON", shown: isEncrypted), "WHY"],
-            paths.map { path in
-                [
-                    Cell(path.from), Cell(path.to),
-                    Cell(path.finding.rawValue, path.finding == .healthy ? .good : .bad),
-                    Cell(Format.age(path.lastHandshake, now: now).map { "\($0) ago" }), Cell(path.reason?.message),
-                ]
-            })
+        return Table(["FROM", "TO", "FINDING", .init("KEYS AGREED ON", shown: isEncrypted), "WHY"], of: paths) { path in
+            [
+                Cell(path.from), Cell(path.to),
+                Cell(path.finding.rawValue, path.finding == .healthy ? .good : .bad),
+                Cell(Format.age(path.lastHandshake, now: now).map { "\($0) ago" }), Cell(path.reason?.message),
+            ]
+        }
     }
 }

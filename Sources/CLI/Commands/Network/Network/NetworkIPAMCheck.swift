@@ -25,12 +25,9 @@ struct NetworkIPAMCheck: AsyncParsableCommand {
         let view = answer.value
         try output.show(json: answer.body, names: view.findings.map(\.address.description)) { style in
             guard !view.findings.isEmpty else { return "" }
-            return Table(
-                ["ADDRESS", "FINDING", "NODE", "WHY"],
-                view.findings.map {
-                    [Cell($0.address.description), Cell($0.kind.rawValue, .bad), Cell($0.node), Cell($0.message)]
-                }
-            ).rendered(style)
+            return Table(["ADDRESS", "FINDING", "NODE", "WHY"], of: view.findings) {
+                [Cell($0.address.description), Cell($0.kind.rawValue, .bad), Cell($0.node), Cell($0.message)]
+            }.rendered(style)
         }
         for node in view.silent { output.note("note: cannot query node `\(node.node)`: \(node.why)") }
         if let first = view.findings.first {

@@ -33,11 +33,9 @@ struct NetworkInfo: AsyncParsableCommand {
         block.add("encryption", network.encryption)
         block.add(
             "nodes",
-            Table(
-                ["NAME", "ADDRESS", "SUBNET", .right("USED")],
-                network.nodes.map {
-                    [Cell($0.name), Cell($0.address), Cell($0.subnet.description), Cell($0.used)]
-                }))
+            Table(["NAME", "ADDRESS", "SUBNET", .right("USED")], of: network.nodes) {
+                [Cell($0.name), Cell($0.address), Cell($0.subnet.description), Cell($0.used)]
+            })
         return block
     }
 }

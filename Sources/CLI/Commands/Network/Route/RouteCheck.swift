@@ -37,12 +37,9 @@ struct RouteCheck: AsyncParsableCommand {
         let steps = check.value.steps
         try output.show(
             check, names: [address.description],
-            as: Table(
-                ["STEP", "", "FOUND"],
-                steps.map {
-                    [Cell($0.what), Cell($0.passed ? "ok" : "no", $0.passed ? .plain : .bad), Cell($0.detail)]
-                }
-            ))
+            as: Table(["STEP", "", "FOUND"], of: steps) {
+                [Cell($0.what), Cell($0.passed ? "ok" : "no", $0.passed ? .plain : .bad), Cell($0.detail)]
+            })
         for step in steps { if let hint = step.hint { output.note("hint: \(step.what): \(hint)") } }
         if steps.contains(where: { !$0.passed }) { throw ExitCode(CLIExitStatus.general.rawValue) }
     }

@@ -19,7 +19,7 @@ package struct PluginCommand: ParsableCommand {
 
 struct PluginList: WatchableVerb {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "ls", abstract: "List plugins.", discussion: "Example:\n  hivemind plugin ls", aliases: ["list"])
+        verb: "ls", abstract: "List plugins.", example: "plugin ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var shown: ShowOptions
@@ -28,7 +28,7 @@ struct PluginList: WatchableVerb {
         let output: Output = try shown.result()
         let plugins: [Plugins.Plugin] = Plugins(output.terminal).all()
         let rows: [[Cell]] = plugins.map { [Cell($0.name), Cell($0.path), Cell($0.warning, .bad)] }
-        try output.show(json: Array(try JSON.encode(["items": plugins])), names: plugins.map(\.name)) {
+        try output.show(encoding: ["items": plugins], names: plugins.map(\.name)) {
             Table(["NAME", "PATH", "WARNING"], rows).rendered($0)
         }
     }
@@ -36,8 +36,7 @@ struct PluginList: WatchableVerb {
 
 struct PluginRemove: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "rm", abstract: "Remove a plugin that was installed with `plugin install`.",
-        discussion: "Example:\n  hivemind plugin rm report", aliases: ["delete"])
+        verb: "rm", abstract: "Remove a plugin that was installed with `plugin install`.", example: "plugin rm report")
 
     @Argument(help: "Name of the plugin.") var name: String
     /// Accepted because other verbs that remove something require it in scripts.
@@ -59,7 +58,7 @@ struct PluginRemove: AsyncParsableCommand {
                 hint: "delete \(first.path), or remove the package that contains it")
         }
         for plugin in own where unlink(plugin.path) != 0 { throw Plugins.fault("remove", plugin.path, errno) }
-        try output.show(json: Array(try JSON.encode(own[0])), names: [name]) { _ in "plugin `\(name)` removed\n" }
+        try output.show(encoding: own[0], names: [name]) { _ in "plugin `\(name)` removed\n" }
     }
 }
 

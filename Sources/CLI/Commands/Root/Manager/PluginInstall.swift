@@ -52,7 +52,7 @@ struct PluginInstall: AsyncParsableCommand {
         try NewFile(path) { Plugins.fault("write", $1, $2) }.finish(with: program)
         guard chmod(path, 0o755) == 0 else { throw Plugins.fault("write", path, errno) }
         for other in paths.dropFirst() { unlink(other) }
-        try output.show(json: Array(try JSON.encode(Plugins.Plugin(name: name, path: path))), names: [name]) { _ in
+        try output.show(encoding: Plugins.Plugin(name: name, path: path), names: [name]) { _ in
             "plugin `\(name)` installed as \(path)\n"
         }
         output.next(name)

@@ -46,7 +46,7 @@ struct ConfigSet: AsyncParsableCommand {
 
     func run() async throws {
         let started = Terminal.current.elapsed(), timeout = try wait.limit()
-        let output = try global.result(scope)
+        let (client, output) = try global.connect(scope)
         let (name, data) = try content(output.terminal)
         do throws(Problem) { try Validation.configData(data) } catch { throw CLIError(error) }
         var headers: [String: String] = [:]
@@ -55,7 +55,6 @@ struct ConfigSet: AsyncParsableCommand {
         guard headers.count < 2 else {
             throw CLIError.usage("cannot use --if-version with --create-only", hint: "use only one of them")
         }
-        let client = global.client(scope)
         let answer = try await client.call(ConfigAPI.put, name, body: PutConfigRequest(data: data), headers: headers)
         if let operation = answer.operation, !wait.isNotWaiting {
             let config = answer.value

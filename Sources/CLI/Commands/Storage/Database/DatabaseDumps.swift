@@ -44,9 +44,9 @@ struct DatabaseImport: AsyncParsableCommand {
         } catch {
             throw dump.failure.withLock { $0 }.map { Self.unreadable(file, $0) } ?? error
         }
-        try output.show(json: program.answer.body, names: [program.view.name]) { _ in
-            "imported \(Format.bytes(dump.count.value)) into database `\(program.view.name)`\n"
-        }
+        try output.report(
+            program.answer, name: program.view.name,
+            "imported \(Format.bytes(dump.count.value)) into database `\(program.view.name)`")
         output.next("database shell \(program.view.name)")
     }
 

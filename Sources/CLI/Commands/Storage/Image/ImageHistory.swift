@@ -29,14 +29,12 @@ struct ImageHistory: AsyncParsableCommand {
     }
 
     static func table(_ steps: [ImageDetails.Step], now: Timestamp) -> Table {
-        Table(
-            ["AGE", .right("SIZE"), "CREATED BY"],
-            steps.map { step in
-                let words = step.createdBy.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-                return [
-                    .age(step.createdAt, now: now), .bytes(step.sizeBytes),
-                    Cell(words.isEmpty ? step.comment : words),
-                ]
-            })
+        Table(["AGE", .right("SIZE"), "CREATED BY"], of: steps) { step in
+            let words = step.createdBy.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+            return [
+                .age(step.createdAt, now: now), .bytes(step.sizeBytes),
+                Cell(words.isEmpty ? step.comment : words),
+            ]
+        }
     }
 }

@@ -41,14 +41,12 @@ package struct ImageList: WatchableVerb {
             .init("NAMESPACE", shown: images.contains { $0.namespace != nil }),
             .init("BUILT", shown: isWide && images.contains { $0.isBuilt == true }),
         ]
-        return Table(
-            columns,
-            images.map { image in
-                [
-                    Cell(image.name), Cell(isWide ? image.digest : Format.digest(image.digest)),
-                    .bytes(image.sizeBytes), .age(image.createdAt, now: now), Cell(image.node),
-                    Cell(image.namespace), Cell(image.isBuilt == true ? "yes" : "no"),
-                ]
-            })
+        return Table(columns, of: images) { image in
+            [
+                Cell(image.name), Cell(isWide ? image.digest : Format.digest(image.digest)),
+                .bytes(image.sizeBytes), .age(image.createdAt, now: now), Cell(image.node),
+                Cell(image.namespace), Cell(image.isBuilt == true ? "yes" : "no"),
+            ]
+        }
     }
 }

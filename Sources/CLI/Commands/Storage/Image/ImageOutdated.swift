@@ -49,14 +49,12 @@ struct ImageOutdated: AsyncParsableCommand {
 
     private static func table(_ items: [OutdatedImage], isWide: Bool) -> Table {
         func digest(_ text: String) -> Cell { Cell(isWide ? text : Format.digest(text)) }
-        return Table(
-            ["NAMESPACE", "APP", "SERVICE", "IMAGE", "DIGEST", "LATEST", "UPDATE"],
-            items.map { item in
-                [
-                    Cell(item.namespace), Cell(item.app), Cell(item.service + (item.container.map { "/\($0)" } ?? "")),
-                    Cell(item.image), digest(item.digest), digest(item.latestDigest), update(of: item),
-                ]
-            })
+        return Table(["NAMESPACE", "APP", "SERVICE", "IMAGE", "DIGEST", "LATEST", "UPDATE"], of: items) { item in
+            [
+                Cell(item.namespace), Cell(item.app), Cell(item.service + (item.container.map { "/\($0)" } ?? "")),
+                Cell(item.image), digest(item.digest), digest(item.latestDigest), update(of: item),
+            ]
+        }
     }
 
     private static func update(of item: OutdatedImage) -> Cell {

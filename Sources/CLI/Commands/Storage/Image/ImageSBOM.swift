@@ -31,13 +31,12 @@ struct ImageSBOM: AsyncParsableCommand {
     @OptionGroup var scope: NamespaceOption
 
     func run() async throws {
-        let output: Output = try global.result(scope)
+        let (client, output) = try global.connect(scope)
         // These are the names in Syft and Docker Scout.
         let name: String = ["cyclonedx-json": "cyclonedx", "spdx": "spdx-json"][format] ?? format
         guard let chosen = SBOMRequest.Format(rawValue: name) else {
             throw CLIError.usage("invalid --format `\(format)`", hint: "use cyclonedx or spdx-json")
         }
-        let client: Client = global.client(scope)
         let request: SBOMRequest = SBOMRequest(image: image, pull: pull, format: chosen)
         let reply: APIReply = try await LoginHandover(client: client, terminal: output.terminal).retrying {
             try await client.send(ScanAPI.sbom, body: request, timeout: .seconds(1_830))

@@ -38,9 +38,8 @@ package struct ImageScanCommand: AsyncParsableCommand {
     @OptionGroup var scope: NamespaceOption
 
     package func run() async throws {
-        let output: Output = try global.result(scope)
+        let (client, output) = try global.connect(scope)
         let lowest: ScanSeverity? = try failOn.map { try ScanSeverity(argument: $0, of: "--fail-on") }
-        let client: Client = global.client(scope)
         var progress: Progress = Progress(terminal: output.terminal)
         progress.update([("", "scanning \(image.printable)")])
         defer { progress.clear() }

@@ -18,9 +18,9 @@ struct RegistryList: WatchableVerb {
         let list = try await owner.client(global).call(RegistryAPI.list)
         let items = list.value.items
         let hasOwners = items.contains { $0.namespace != nil }
-        let table = Table(
-            ["REGISTRY", "USER", .init("NAMESPACE", shown: hasOwners)],
-            items.map { [Cell($0.registry), Cell($0.username), Cell($0.namespace)] })
+        let table = Table(["REGISTRY", "USER", .init("NAMESPACE", shown: hasOwners)], of: items) {
+            [Cell($0.registry), Cell($0.username), Cell($0.namespace)]
+        }
         try output.show(list, name: \.registry, as: table)
         output.next("registry login REGISTRY -u USER", afterReading: true)
     }

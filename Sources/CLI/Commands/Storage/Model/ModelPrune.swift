@@ -28,14 +28,12 @@ struct ModelPrune: AsyncParsableCommand {
         let (client, output) = try global.connect(scope)
         let found = try await client.call(WeightsAPI.list)
         let unused = found.value.items.filter(Self.isUnused)
-        let table = Table(
-            ["NAME", "MODEL", .right("SIZE"), "STATE", "NODES"],
-            unused.map { model in
-                [
-                    Cell(model.name), Cell(model.model), .bytes(model.sizeBytes), ModelText.state(model),
-                    .list(model.volumes.map(\.node)),
-                ]
-            })
+        let table = Table(["NAME", "MODEL", .right("SIZE"), "STATE", "NODES"], of: unused) { model in
+            [
+                Cell(model.name), Cell(model.model), .bytes(model.sizeBytes), ModelText.state(model),
+                .list(model.volumes.map(\.node)),
+            ]
+        }
         guard !unused.isEmpty, !dryRun else {
             try output.show(encoding: ItemList(items: unused, index: found.value.index), names: unused.map(\.name)) {
                 unused.isEmpty ? "nothing to remove\n" : table.rendered($0)

@@ -252,10 +252,8 @@ struct ModelServeCheck: Sendable {
 extension ServedModelReport {
     package var table: Table {
         let paints: [Verdict: Paint] = [.pass: .good, .warn: .busy, .fail: .bad]
-        return Table(
-            ["CHECK", "RESULT", "WHAT"],
-            items.map {
-                [Cell($0.check), Cell($0.verdict.rawValue, paints[$0.verdict] ?? .plain), Cell($0.detail)]
-            })
+        return Table(["CHECK", "RESULT", "WHAT"], of: items) {
+            [Cell($0.check), Cell($0.verdict.rawValue, paints[$0.verdict] ?? .plain), Cell($0.detail)]
+        }
     }
 }

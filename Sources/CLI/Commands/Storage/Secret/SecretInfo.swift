@@ -35,14 +35,12 @@ struct SecretInfo: AsyncParsableCommand {
             }
             block.add(
                 "versions",
-                Table(
-                    ["VERSION", "AGE", "USED BY"],
-                    view.value.versions.map { version in
-                        [
-                            Cell(version.version), .age(version.createdAt, now: now),
-                            .list(version.usedBy),
-                        ]
-                    }))
+                Table(["VERSION", "AGE", "USED BY"], of: view.value.versions) { version in
+                    [
+                        Cell(version.version), .age(version.createdAt, now: now),
+                        .list(version.usedBy),
+                    ]
+                })
             try output.show(view, names: [name], as: block)
             VersionNote.show(output)
             output.next("secret set \(name)", afterReading: true)

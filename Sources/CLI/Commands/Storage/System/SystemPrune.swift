@@ -110,19 +110,17 @@ struct PruneOptions: ParsableArguments {
     }
 
     private static func table(_ items: [LeftoverView]) -> Table {
-        Table(
-            ["KIND", "NODE", .right("SIZE"), "NAME", "NOTE"],
-            items.map { item in
-                let isOfDefault = item.namespace ?? ObjectKey.defaultNamespace == ObjectKey.defaultNamespace
-                let origin = item.isImported == true ? "imported" : item.isBuilt == true ? "built" : nil
-                return [
-                    Cell(item.kind.noun), Cell(item.node), .bytes(item.sizeBytes),
-                    Cell(isOfDefault || item.kind == .buildCache ? item.name : "\(item.namespace ?? "")/\(item.name)"),
-                    Cell(
-                        origin == "built" && item.name.contains("@")
-                            ? "untagged" : origin.map { "\($0): cannot be pulled again" }),
-                ]
-            })
+        Table(["KIND", "NODE", .right("SIZE"), "NAME", "NOTE"], of: items) { item in
+            let isOfDefault = item.namespace ?? ObjectKey.defaultNamespace == ObjectKey.defaultNamespace
+            let origin = item.isImported == true ? "imported" : item.isBuilt == true ? "built" : nil
+            return [
+                Cell(item.kind.noun), Cell(item.node), .bytes(item.sizeBytes),
+                Cell(isOfDefault || item.kind == .buildCache ? item.name : "\(item.namespace ?? "")/\(item.name)"),
+                Cell(
+                    origin == "built" && item.name.contains("@")
+                        ? "untagged" : origin.map { "\($0): cannot be pulled again" }),
+            ]
+        }
     }
 }
 

@@ -115,10 +115,10 @@ struct RegularBackup: ParsableArguments {
                 VolumeAPI.putBackupRule, name, query: [("now", isFirstNow ? "true" : nil)], body: rule,
                 timeout: .seconds(60))
             let place = view.value.rule?.directory ?? rule.directory
-            try output.show(json: view.body, names: [name]) { _ in
+            try output.report(
+                view, name: name,
                 "scheduled backups of volume `\(name)` to `\(place)`\(place.hasPrefix("/") ? " on its node" : "")"
-                    + (view.value.nextAt.map { ", next at \($0)" } ?? "") + "\n"
-            }
+                    + (view.value.nextAt.map { ", next at \($0)" } ?? ""))
             if let old = view.value.replaced, old.schedule != view.value.rule?.schedule || old.directory != place {
                 output.note("note: this replaces the schedule `\(old.schedule)` for `\(old.directory)`")
             }

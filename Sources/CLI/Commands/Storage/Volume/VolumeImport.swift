@@ -44,13 +44,12 @@ struct VolumeImport: AsyncParsableCommand {
                 "no directory or tar file specified",
                 hint: "run `hivemind volume import \(given) DIRECTORY\(scope.flag)`")
         }
-        let output = try global.result(scope)
+        let (client, output) = try global.connect(scope)
         let terminal = output.terminal
         let path = source == "-" ? nil : terminal.absolutePath(source)
         var info = stat()
         let isDirectory = path.map { stat($0, &info) == 0 && info.st_mode & S_IFMT == S_IFDIR } ?? false
         if let path, !isDirectory { try TarFile.check(path, as: source) }
-        let client = global.client(scope)
         let name = try await VolumeName.resolve(given, client, terminal)
         let before = try await VolumeName.view(name, client)?.value
         let home = before.flatMap { $0.lost == nil && !$0.node.isEmpty ? $0 : nil }

@@ -56,10 +56,9 @@ struct VolumeRestore: AsyncParsableCommand {
     func run() async throws {
         let given = try volume.required("volume")
         let request = try request(given)
-        let output = try global.result(scope)
+        let (client, output) = try global.connect(scope)
         let terminal = output.terminal
         if let file, file != "-" { try TarFile.check(terminal.absolutePath(file), as: file) }
-        let client = global.client(scope)
         let name = try await VolumeName.resolve(given, client, terminal)
         let before = try await settledView(name, client, terminal)
         let outcome: VolumeRestoreOutcome?
