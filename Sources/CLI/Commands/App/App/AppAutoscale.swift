@@ -90,14 +90,15 @@ struct AppAutoscale: AsyncParsableCommand {
             let rules = try await client.call(AppAPI.getAutoscale, name)
             let table = Table(
                 ["SERVICE", "REPLICAS", "MIN", "MAX", "CPU", "MEMORY", "REQUESTS", "COMMAND", "SLEEPS AFTER"],
-                rules.value.items.map { rule in
-                    [
-                        Cell(rule.service), Cell(rule.replicas), Cell(rule.min), Cell(rule.max),
-                        Cell(rule.cpuPercent.map { "\($0) %" }), Cell(rule.memoryPercent.map { "\($0) %" }),
-                        Cell(rule.requestsPerSecond.map { "\($0)/s" }), Cell(Self.command(of: rule)),
-                        Cell(rule.idleMilliseconds.map { DurationText.text(milliseconds: $0) }),
-                    ]
-                })
+                of: rules.value.items
+            ) { rule in
+                [
+                    Cell(rule.service), Cell(rule.replicas), Cell(rule.min), Cell(rule.max),
+                    Cell(rule.cpuPercent.map { "\($0) %" }), Cell(rule.memoryPercent.map { "\($0) %" }),
+                    Cell(rule.requestsPerSecond.map { "\($0)/s" }), Cell(Self.command(of: rule)),
+                    Cell(rule.idleMilliseconds.map { DurationText.text(milliseconds: $0) }),
+                ]
+            }
             try output.show(rules, name: \.service, as: table)
             for rule in rules.value.items { Self.tell(rule, output) }
             if rules.value.items.isEmpty { output.next("app autoscale \(name) --min 2 --max 10 --cpu 70") }

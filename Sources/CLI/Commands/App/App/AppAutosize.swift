@@ -102,15 +102,15 @@ struct AppAutosize: AsyncParsableCommand {
     private func show(_ answer: Answer<ItemList<AutosizeView>>, of name: String, _ output: Output) throws {
         let views: [AutosizeView] = answer.value.items.filter { service == nil || $0.service == service }
         let table: Table = Table(
-            ["SERVICE", "CPU", "MEMORY", "BOUNDS", "WINDOW", "LAST RESIZE"],
-            views.map { (view: AutosizeView) -> [Cell] in
-                let sizes: [Cell] = SizedResource.allCases.map { Cell($0.size(in: view.resources).map($0.text)) }
-                let rest: [Cell] = [
-                    Cell(view.rule.summary), Cell(Format.duration(seconds: view.rule.window)),
-                    Cell(view.resizedAt?.description),
-                ]
-                return [Cell(view.service)] + sizes + rest
-            })
+            ["SERVICE", "CPU", "MEMORY", "BOUNDS", "WINDOW", "LAST RESIZE"], of: views
+        ) { (view: AutosizeView) -> [Cell] in
+            let sizes: [Cell] = SizedResource.allCases.map { Cell($0.size(in: view.resources).map($0.text)) }
+            let rest: [Cell] = [
+                Cell(view.rule.summary), Cell(Format.duration(seconds: view.rule.window)),
+                Cell(view.resizedAt?.description),
+            ]
+            return [Cell(view.service)] + sizes + rest
+        }
         try output.show(answer, names: views.map(\.service), as: table)
         for view in views { Self.tell(view, output) }
         if views.isEmpty { output.next("app autosize \(name) --max-cpu 2 --max-memory 1g") }

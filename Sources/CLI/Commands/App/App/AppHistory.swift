@@ -53,25 +53,25 @@ struct AppHistory: WatchableVerb {
         // The commit names the release. The image stays in view if a release came from elsewhere.
         let image = Table.Column("IMAGE", wide: commits > 0 && commits == releases.count)
         return Table(
-            ["RELEASE", "AGE", .init("COMMIT", shown: commits > 0), image, "RESULT", "BY", "CHANGES"],
-            releases.map { release in
-                var words = (release.changes ?? []).map(Format.change)
-                if let number = release.rollbackTo { words.insert("rollback to \(number)", at: 0) }
-                if release.state == .running {
-                    let command = "waiting for `rollout promote` or `rollout abort`"
-                    if let canary = release.canary { words.append("canary of \(canary): \(command)") }
-                    if release.rest == .paused { words.append("paused: waiting for `rollout resume`") }
-                }
-                if let reason = release.reason {
-                    words.append(reason.code == .stopped ? "aborted manually" : "failed: \(reason.message)")
-                }
-                let state = release.state?.rawValue
-                let commit: [Substring] = [release.commit?.prefix(12), release.subject?.prefix(40)].compactMap(\.self)
-                return [
-                    Cell(release.release), .age(release.createdAt, now: now),
-                    Cell(commit.joined(separator: " ")), Cell(release.mainImage ?? release.image),
-                    state.map(Cell.state) ?? Cell(nil), Cell(release.author), Cell(words.joined(separator: "; ")),
-                ]
-            })
+            ["RELEASE", "AGE", .init("COMMIT", shown: commits > 0), image, "RESULT", "BY", "CHANGES"], of: releases
+        ) { release in
+            var words = (release.changes ?? []).map(Format.change)
+            if let number = release.rollbackTo { words.insert("rollback to \(number)", at: 0) }
+            if release.state == .running {
+                let command = "waiting for `rollout promote` or `rollout abort`"
+                if let canary = release.canary { words.append("canary of \(canary): \(command)") }
+                if release.rest == .paused { words.append("paused: waiting for `rollout resume`") }
+            }
+            if let reason = release.reason {
+                words.append(reason.code == .stopped ? "aborted manually" : "failed: \(reason.message)")
+            }
+            let state = release.state?.rawValue
+            let commit: [Substring] = [release.commit?.prefix(12), release.subject?.prefix(40)].compactMap(\.self)
+            return [
+                Cell(release.release), .age(release.createdAt, now: now),
+                Cell(commit.joined(separator: " ")), Cell(release.mainImage ?? release.image),
+                state.map(Cell.state) ?? Cell(nil), Cell(release.author), Cell(words.joined(separator: "; ")),
+            ]
+        }
     }
 }

@@ -20,18 +20,18 @@ struct RecommendationText {
 
     var table: Table {
         Table(
-            ["RESOURCE", "CURRENT", "P50", "P95", "P99", "MAX", "RECOMMENDED"],
-            SizedResource.allCases.map { (resource: SizedResource) -> [Cell] in
-                let advice: ResourceRecommendation = service[resource]
-                func amount(_ value: Int64?) -> String? {
-                    value.map { resource == .cpu ? resource.flagValue($0) : resource.text($0) }
-                }
-                let usage: [Int64?] = [advice.usage?.p50, advice.usage?.p95, advice.usage?.p99, advice.usage?.max]
-                let verdict: String =
-                    amount(advice.recommended).map { "\($0) (\(advice.action))" } ?? "\(advice.action)"
-                return [Cell(resource.title), Cell(amount(advice.current) ?? "no limit")]
-                    + usage.map { Cell(amount($0)) } + [Cell(verdict)]
-            })
+            ["RESOURCE", "CURRENT", "P50", "P95", "P99", "MAX", "RECOMMENDED"], of: SizedResource.allCases
+        ) { (resource: SizedResource) -> [Cell] in
+            let advice: ResourceRecommendation = service[resource]
+            func amount(_ value: Int64?) -> String? {
+                value.map { resource == .cpu ? resource.flagValue($0) : resource.text($0) }
+            }
+            let usage: [Int64?] = [advice.usage?.p50, advice.usage?.p95, advice.usage?.p99, advice.usage?.max]
+            let verdict: String =
+                amount(advice.recommended).map { "\($0) (\(advice.action))" } ?? "\(advice.action)"
+            return [Cell(resource.title), Cell(amount(advice.current) ?? "no limit")]
+                + usage.map { Cell(amount($0)) } + [Cell(verdict)]
+        }
     }
 
     var details: String {

@@ -18,15 +18,15 @@ struct AuthTokenList: WatchableVerb {
         let items = list.value.items
         let now = output.terminal.now()
         var table = Table(
-            ["ID", "NAME", "ROLE", "NAMESPACE", "EXPIRES", "WITHOUT", .wide("ROTATES"), .wide("ROTATED")],
-            items.map { token in
-                [
-                    Cell(token.id), Cell(token.name), Cell(token.role), Cell(token.namespace ?? "all"),
-                    Cell(token.expiresAt > now ? token.expiresAt.description : "expired"),
-                    .list(token.without?.map(\.rawValue)),
-                    Cell(token.rotate.map { "every \($0)" }), Cell(token.rotatedAt?.description),
-                ]
-            })
+            ["ID", "NAME", "ROLE", "NAMESPACE", "EXPIRES", "WITHOUT", .wide("ROTATES"), .wide("ROTATED")], of: items
+        ) { token in
+            [
+                Cell(token.id), Cell(token.name), Cell(token.role), Cell(token.namespace ?? "all"),
+                Cell(token.expiresAt > now ? token.expiresAt.description : "expired"),
+                .list(token.without?.map(\.rawValue)),
+                Cell(token.rotate.map { "every \($0)" }), Cell(token.rotatedAt?.description),
+            ]
+        }
         table.columns[6].isWide = items.allSatisfy { $0.rotate == nil }
         try output.show(list, name: \.id, as: table)
         output.next("auth token create", afterReading: true)

@@ -17,13 +17,13 @@ struct NetworkList: WatchableVerb {
         let output = try global.result()
         let networks = try await global.client().call(NetworkAPI.list, query: read.query)
         let table = Table(
-            ["NAME", "KIND", "SUBNET", .right("USED"), .right("NODES"), "ENCRYPTION"],
-            networks.value.items.map { network in
-                [
-                    Cell(network.name), Cell(network.kind), Cell(network.subnet.description), Cell(network.used),
-                    network.nodes.isEmpty ? Cell(nil) : Cell(network.nodes.count), Cell(network.encryption),
-                ]
-            })
+            ["NAME", "KIND", "SUBNET", .right("USED"), .right("NODES"), "ENCRYPTION"], of: networks.value.items
+        ) { network in
+            [
+                Cell(network.name), Cell(network.kind), Cell(network.subnet.description), Cell(network.used),
+                network.nodes.isEmpty ? Cell(nil) : Cell(network.nodes.count), Cell(network.encryption),
+            ]
+        }
         try output.show(networks, name: \.name, as: table)
         output.next("network info containers", "network doctor", afterReading: true)
     }

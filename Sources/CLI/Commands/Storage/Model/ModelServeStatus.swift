@@ -82,13 +82,13 @@ struct ModelServeStatus: WatchableVerb {
         let apps = try await client.call(AppAPI.list)
         let rows: [ServedModelView] = try await Self.models(among: apps.value.items, client)
         let table = Table(
-            ["MODEL", "RUNTIME", .right("VERSION"), "STATE", "READY", "ADDRESS", "WHY"],
-            rows.map { row in
-                [
-                    Cell(row.key), Cell(row.runtime), Cell(row.version), Cell(row.state, row.paint), Cell(row.count),
-                    Cell(row.address), Cell(row.reason?.message),
-                ]
-            })
+            ["MODEL", "RUNTIME", .right("VERSION"), "STATE", "READY", "ADDRESS", "WHY"], of: rows
+        ) { row in
+            [
+                Cell(row.key), Cell(row.runtime), Cell(row.version), Cell(row.state, row.paint), Cell(row.count),
+                Cell(row.address), Cell(row.reason?.message),
+            ]
+        }
         let list = ItemList(items: rows, index: apps.value.index)
         try output.show(encoding: list, names: rows.map(\.name)) { table.rendered($0) }
         if rows.isEmpty { output.next("model init > chat.yaml", afterReading: true) }
