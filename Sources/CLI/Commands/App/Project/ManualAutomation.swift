@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import APIModel
+internal import Deploys
 internal import FeatureAPI
 internal import Model
 
@@ -13,11 +14,11 @@ struct ManualAutomation {
 
     init(of app: AppView, services: [ServiceSpec], _ client: Client) async throws {
         self.services = services
-        let rules: [AutoscaleView]? = try await Self.found {
+        let rules: [AutoscaleView]? = try await ifFound {
             try await client.call(AppAPI.getAutoscale, app.name).value.items
         }
         for view in rules ?? [] { add(view) }
-        let crons: [CronView]? = try await Self.found { try await client.call(CronAPI.list).value.items }
+        let crons: [CronView]? = try await ifFound { try await client.call(CronAPI.list).value.items }
         for view in crons ?? [] where view.namespace == app.namespace && view.spec.declaringService == nil {
             add(view, app: app.name)
         }
@@ -56,7 +57,7 @@ struct ManualAutomation {
         let (spec, name): (ServiceSpec, String) = (
             services[index], DatabaseService.name(app: app, service: services[index].name)
         )
-        let view: DatabaseView? = try await Self.found { try await client.call(DatabaseAPI.get, name).value }
+        let view: DatabaseView? = try await ifFound { try await client.call(DatabaseAPI.get, name).value }
         guard let rule = view?.backup, rule.declared != true, spec.automation?.backups == nil else { return }
         let volume: MountSpec.Source? = DatabaseService.volume(of: spec).map { .volume($0) }
         guard let declaration = rule.declaration, let path = spec.mounts.first(where: { $0.source == volume })?.target
@@ -65,10 +66,10 @@ struct ManualAutomation {
     }
 
     private mutating func addRules(ofVolume name: String, to index: Int, _ client: Client) async throws {
-        let backups: VolumeBackupsView? = try await Self.found { try await client.call(VolumeAPI.backups, name).value }
+        let backups: VolumeBackupsView? = try await ifFound { try await client.call(VolumeAPI.backups, name).value }
         let rules: [VolumeBackupRule] = (backups?.schedules?.map(\.rule) ?? [backups?.rule].compactMap { $0 })
             .filter { $0.declared != true && !$0.isOfCluster }
-        let view: StandbyView? = try await Self.found { try await client.call(StandbyAPI.get, name).value }
+        let view: StandbyView? = try await ifFound { try await client.call(StandbyAPI.get, name).value }
         let standby: StandbyRule? = view?.inherited == true || view?.rule.declared == true ? nil : view?.rule
         guard !rules.isEmpty || standby != nil else { return }
         guard let path = services[index].mainContainer.mounts.first(where: { $0.source == .volume(name) })?.target
@@ -90,10 +91,5 @@ struct ManualAutomation {
         edit(&all)
         changed[index].automation = all.normalised
         if Validation.automationFaults(of: changed).isEmpty { services = changed }
-    }
-
-    /// Nil if the object does not exist.
-    private static func found<Value>(_ read: () async throws -> Value) async throws -> Value? {
-        do { return try await read() } catch let error as CLIError where error.exit == .notFound { return nil }
     }
 }

@@ -36,10 +36,10 @@ struct NodeLabel: AsyncParsableCommand {
             }
         }
         let view = try await global.client().call(NodeAPI.patch, name, body: NodePatch(labels: wanted))
-        try output.show(json: view.body, names: [view.value.name]) { _ in
-            let shown = view.value.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-            return "node `\(view.value.name)`: \(shown.isEmpty ? "no labels" : shown.joined(separator: " "))\n"
-        }
+        let shown = view.value.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+        try output.report(
+            view, name: view.value.name,
+            "node `\(view.value.name)`: \(shown.isEmpty ? "no labels" : shown.joined(separator: " "))")
         output.next("node info \(view.value.name)")
     }
 }

@@ -31,11 +31,9 @@ struct NodeTaint: AsyncParsableCommand {
         let output = try global.result()
         let view = try await global.client().call(
             NodeAPI.patch, node, body: NodePatch(addTaints: new, removeTaints: gone))
-        try output.show(json: view.body, names: [view.value.name]) { _ in
-            let all = view.value.taints ?? []
-            return "node `\(view.value.name)` has "
-                + (all.isEmpty ? "no taints\n" : "the taints \(all.joined(separator: ", "))\n")
-        }
+        let all = view.value.taints ?? []
+        let text: String = all.isEmpty ? "no taints" : "the taints \(all.joined(separator: ", "))"
+        try output.report(view, name: view.value.name, "node `\(view.value.name)` has \(text)")
         output.next("node info \(view.value.name)")
     }
 }

@@ -18,10 +18,10 @@ struct NotifyTest: AsyncParsableCommand {
         let name = try target.required("target")
         let output = try global.result()
         let answer = try await global.client().call(NotifyAPI.test, name)
-        try output.show(json: answer.body, names: [name]) { _ in
-            let said = answer.value.answer ?? "status \(answer.value.status)"
-            return "`\(name)` at \(answer.value.host) accepted the test message: \(said) after "
-                + "\(answer.value.milliseconds) ms\n"
-        }
+        let said = answer.value.answer ?? "status \(answer.value.status)"
+        try output.report(
+            answer, name: name,
+            "`\(name)` at \(answer.value.host) accepted the test message: \(said) after "
+                + "\(answer.value.milliseconds) ms")
     }
 }

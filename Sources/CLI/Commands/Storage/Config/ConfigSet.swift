@@ -64,10 +64,8 @@ struct ConfigSet: AsyncParsableCommand {
                 try await watch.follow(app, config.version)
             }
         }
-        try output.show(json: answer.body, names: [name]) { _ in
-            let verb: String = answer.value.created == true ? "created" : "updated"
-            return "config `\(name)` \(verb) (version ID \(answer.value.version))\n"
-        }
+        let verb: String = answer.value.created == true ? "created" : "updated"
+        try output.report(answer, name: name, "config `\(name)` \(verb) (version ID \(answer.value.version))")
         output.next("config get \(name)")
     }
 

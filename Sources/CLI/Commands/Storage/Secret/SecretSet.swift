@@ -85,11 +85,9 @@ struct SecretSet: AsyncParsableCommand {
                 client: client, output: output, timeout: timeout, started: started, kind: "secret")
             for app in apps { try await watch.follow(app, answer.value.version) }
         }
-        try output.show(json: answer.body, names: [name]) { _ in
-            let verb: String =
-                answer.value.unchanged == true ? "unchanged" : answer.status == 201 ? "created" : "updated"
-            return "secret `\(name)` \(verb)\n"
-        }
+        let verb: String =
+            answer.value.unchanged == true ? "unchanged" : answer.status == 201 ? "created" : "updated"
+        try output.report(answer, name: name, "secret `\(name)` \(verb)")
         if let app = apps.first { return output.next("app info \(app)") }
         if let route = await route(with: answer.value, client) { return output.next("route check \(route)") }
         output.next("app update APP --secret \(name)", "secret info \(name)")

@@ -64,19 +64,13 @@ struct BackupNow: Sendable {
         guard let code else {
             throw CLIError(.interrupted, "the restore test was interrupted", hint: "run the command again")
         }
-        guard code == 0 else {
-            throw faults.error(hint: "try another backup: hivemind volume backup ls \(volume)\(client.namespaceFlag)")
-        }
+        let hint: String = "try another backup: hivemind volume backup ls \(volume)\(client.namespaceFlag)"
+        guard code == 0 else { throw faults.error(hint: hint) }
         let proof = try progress.result(VolumeProof.self, json)
         try output.show(json: json, names: [proof.path]) { _ in
             proof.reason == nil ? "`\(proof.path)` can be restored: \(Self.text(proof))\n" : ""
         }
-        if let reason = proof.reason {
-            throw CLIError(
-                .general, reason.message,
-                hint: reason.hint ?? "try another backup: hivemind volume backup ls \(volume)\(client.namespaceFlag)"
-            )
-        }
+        if let reason = proof.reason { throw CLIError(.general, reason.message, hint: reason.hint ?? hint) }
     }
 
     static func text(_ proof: VolumeProof) -> String {
