@@ -8,16 +8,13 @@ internal import Model
 
 package struct KillCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "kill", abstract: "Send a signal to running containers.",
+        verb: "kill", abstract: "Send a signal to running containers.",
         discussion: """
             A target is APP, APP/SERVICE, APP.N (replica N) or a task ID. If the signal
             terminates a container, it is restarted as after any other exit. To stop an app
             and keep it stopped, use `hivemind stop`.
-
-            Examples:
-              hivemind kill web.2
-              hivemind kill -s HUP web
-            """)
+            """,
+        examples: "kill web.2", "kill -s HUP web")
 
     @Argument(help: "Apps, services, replicas or tasks to signal.", completion: .custom(completeTargets)) var targets:
         [String]

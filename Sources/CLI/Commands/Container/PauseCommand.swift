@@ -5,18 +5,15 @@ package import Console
 
 package struct PauseCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "pause", abstract: "Pause all processes in running containers.",
+        verb: "pause", abstract: "Pause all processes in running containers.",
         discussion: """
             The processes are frozen and keep their memory. Traffic moves to the other
             containers immediately, health checks are suspended, and no replacements are
             started. `hivemind unpause` resumes them. A deploy, stop or delete stops paused
             containers like running ones. A target is APP, APP/SERVICE, APP.N (replica N)
             or a task ID.
-
-            Examples:
-              hivemind pause web
-              hivemind pause web.2
-            """)
+            """,
+        examples: "pause web", "pause web.2")
 
     @Argument(help: "Apps, services, replicas or tasks to pause.", completion: .custom(completeTargets)) var targets:
         [String]

@@ -8,16 +8,13 @@ internal import Model
 
 package struct PortCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "port", abstract: "List the published ports of an app.",
+        verb: "port", abstract: "List the published ports of an app.",
         discussion: """
             With a container port, prints only its published address, for use in scripts.
             A port is published on every node; in host mode, only on the nodes that run the
             app.
-
-            Examples:
-              hivemind port web
-              hivemind port shop/dns 53/udp
-            """)
+            """,
+        examples: "port web", "port shop/dns 53/udp")
 
     @Argument(help: "APP or APP/SERVICE.", completion: .custom(completeServices)) var target: String
     @Argument(help: ArgumentHelp("Container port to look up.", valueName: "port[/protocol]")) var port: String?

@@ -5,13 +5,11 @@ package import Console
 
 package struct UnpauseCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "unpause", abstract: "Resume paused containers.",
+        verb: "unpause", abstract: "Resume paused containers.",
         discussion: """
             A target is APP, APP/SERVICE, APP.N (replica N) or a task ID.
-
-            Example:
-              hivemind unpause web
-            """)
+            """,
+        examples: "unpause web")
 
     @Argument(help: "Apps, services, replicas or tasks to resume.", completion: .custom(completeTargets)) var targets:
         [String]

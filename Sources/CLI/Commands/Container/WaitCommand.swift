@@ -8,17 +8,14 @@ internal import Model
 
 package struct WaitCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "wait", abstract: "Wait for containers to exit and print their exit codes.",
+        verb: "wait", abstract: "Wait for containers to exit and print their exit codes.",
         discussion: """
             A target is APP, APP/SERVICE, APP.N (replica N) or a task ID. Prints one line
             per target. For a target with several containers, that is the first non-zero
             exit code. With a single target, this command also exits with that code. A
             container that is restarted counts as exited.
-
-            Examples:
-              hivemind wait import
-              hivemind wait web.1 web.2
-            """)
+            """,
+        examples: "wait import", "wait web.1 web.2")
 
     @Argument(help: "Apps, services, replicas or tasks to wait for.", completion: .custom(completeTargets)) var targets:
         [String]

@@ -13,15 +13,13 @@ internal import Model
 
 struct HelmInstall: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "install", abstract: "Install a chart as a new release.",
+        verb: "install", abstract: "Install a chart as a new release.",
         discussion: """
             Renders the chart with `helm`, which must be in PATH, runs its hooks, and
             waits until its apps are ready. If that fails, the objects are removed again.
-
-            Examples:
-              hivemind helm install shop ./chart -f values.yaml
-              hivemind helm install cache redis --repo https://charts.example.com
-            """)
+            """,
+        examples: "helm install shop ./chart -f values.yaml",
+        "helm install cache redis --repo https://charts.example.com")
 
     @OptionGroup var arguments: ChartArguments
 
@@ -39,16 +37,14 @@ struct HelmInstall: AsyncParsableCommand {
 
 struct HelmUpgrade: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "upgrade", abstract: "Upgrade a release to another chart or other values.",
+        verb: "upgrade", abstract: "Upgrade a release to another chart or other values.",
         discussion: """
             Deletes the objects that the chart no longer has, but never volumes. If the
             upgrade fails, the release is rolled back. Without -f or --set, the previous
             values are used again. Secrets that the chart generates keep their values.
-
-            Examples:
-              hivemind helm upgrade shop ./chart --reuse-values --set replicas=3
-              hivemind helm upgrade --install shop ./chart -f values.yaml
-            """)
+            """,
+        examples: "helm upgrade shop ./chart --reuse-values --set replicas=3",
+        "helm upgrade --install shop ./chart -f values.yaml")
 
     @Flag(name: [.customShort("i"), .long], help: "Install the release if it does not exist.")
     var install: Bool = false

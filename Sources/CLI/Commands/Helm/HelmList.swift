@@ -95,14 +95,12 @@ struct HelmGet: AsyncParsableCommand {
     enum Part: String, CaseIterable, ExpressibleByArgument { case values, manifest, notes }
 
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "get", abstract: "Print the values, manifest or notes of a release.",
+        verb: "get", abstract: "Print the values, manifest or notes of a release.",
         discussion: """
             They may contain secrets, so this needs an operator and appears in the audit
             log. The manifest includes the hooks.
-
-            Example:
-              hivemind helm get values shop --revision 2
-            """)
+            """,
+        examples: "helm get values shop --revision 2")
 
     @Argument(help: "Part to print.")
     var part: Part

@@ -11,14 +11,12 @@ internal import Projects
 
 struct HelmRollback: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "rollback", abstract: "Roll a release back to an earlier revision.",
+        verb: "rollback", abstract: "Roll a release back to an earlier revision.",
         discussion: """
             Applies the manifest that the cluster has stored, so it needs neither the
             chart nor `helm`.
-
-            Example:
-              hivemind helm rollback shop 2
-            """)
+            """,
+        examples: "helm rollback shop 2")
 
     @Argument(help: .release)
     var name: String

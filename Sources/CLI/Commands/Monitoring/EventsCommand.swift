@@ -11,18 +11,14 @@ internal import Parse
 
 package struct EventsCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "events", abstract: "Stream cluster events until Ctrl-C.",
+        verb: "events", abstract: "Stream cluster events until Ctrl-C.",
         discussion: """
             After a lost connection, the stream resumes without missing or repeating
             events. With --since, past events from `hivemind timeline` are printed first.
             With --after, the stream starts after that index, such as the `index` of a
             list. With -o json, each line is one JSON document.
-
-            Examples:
-              hivemind events
-              hivemind events --since 10m --filter app=web
-              hivemind events --kind app,task --after 1200 -o json
-            """)
+            """,
+        examples: "events", "events --since 10m --filter app=web", "events --kind app,task --after 1200 -o json")
 
     @Option(help: ArgumentHelp("Show events after this index.", valueName: "index"))
     package var after: String?

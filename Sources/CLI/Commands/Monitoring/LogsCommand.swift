@@ -8,17 +8,13 @@ internal import Model
 
 package struct LogsCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "logs", abstract: "Show container logs from any node.",
+        verb: "logs", abstract: "Show container logs from any node.",
         discussion: """
             Lines from several tasks are merged by time and prefixed with the task. With
             -f, output continues until Ctrl-C. With -o json, each line is a JSON document.
-
-            Examples:
-              hivemind logs web -f
-              hivemind logs web.2 shop/db --since 10m
-              hivemind logs --all --grep 'error|timeout' --tail 20
-              hivemind logs web --previous
-            """)
+            """,
+        examples: "logs web -f", "logs web.2 shop/db --since 10m", "logs --all --grep 'error|timeout' --tail 20",
+        "logs web --previous")
 
     @Argument(
         help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.",

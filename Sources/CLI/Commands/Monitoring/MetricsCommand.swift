@@ -9,7 +9,7 @@ internal import Parse
 
 package struct MetricsCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "metrics", abstract: "Chart the resource usage of tasks and nodes.",
+        verb: "metrics", abstract: "Chart the resource usage of tasks and nodes.",
         discussion: """
             A target is APP, APP/SERVICE, APP.N (replica N), a task ID, a domain or a node
             name. The default is all nodes. 100% CPU is one core. Each node keeps 10-second
@@ -17,12 +17,9 @@ package struct MetricsCommand: AsyncParsableCommand {
 
             --name accepts comma-separated metric names, such as cpu_percent,processes, or
             a subset of PromQL. The error for an unknown name lists all metrics.
-
-            Examples:
-              hivemind metrics web
-              hivemind metrics web.2 --name memory_bytes --since 7d
-              hivemind metrics --name "sum by (app) (hivemind_task_cpu_percent)"
-            """)
+            """,
+        examples: "metrics web", "metrics web.2 --name memory_bytes --since 7d",
+        "metrics --name \"sum by (app) (hivemind_task_cpu_percent)\"")
 
     @Argument(
         help: "APP, APP/SERVICE, APP.N (replica N), a task ID, a domain or a node name.",

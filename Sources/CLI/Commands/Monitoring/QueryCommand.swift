@@ -8,14 +8,12 @@ internal import Parse
 
 package struct QueryCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "query", abstract: "Query the cluster state with read-only SQL.",
+        verb: "query", abstract: "Query the cluster state with read-only SQL.",
         discussion: """
             Returns at most 10,000 rows. With -o name, prints only the first column.
-
-            Examples:
-              hivemind query "select node, count(*) from tasks group by node"
-              hivemind query "select name from sqlite_master where type = 'table'"
-            """)
+            """,
+        examples: "query \"select node, count(*) from tasks group by node\"",
+        "query \"select name from sqlite_master where type = 'table'\"")
 
     @Argument(help: "A SELECT statement, or - to read it from standard input.")
     var sql: String

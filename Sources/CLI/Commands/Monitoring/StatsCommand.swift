@@ -9,19 +9,15 @@ internal import Model
 
 package struct StatsCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "stats", abstract: "Show live CPU, memory, network and disk usage.",
+        verb: "stats", abstract: "Show live CPU, memory, network and disk usage.",
         discussion: """
             A target is APP, APP/SERVICE, APP.N (replica N) or a task ID. The default is
             all tasks on all nodes. The table refreshes every second until Ctrl-C. 100% CPU
             is one core. Memory excludes reclaimable page cache. A task without a memory
             limit shows the node's memory as its limit. With -o json, each line is one JSON
             document.
-
-            Examples:
-              hivemind stats
-              hivemind stats web db.1 --no-stream
-              hivemind stats --by node
-            """)
+            """,
+        examples: "stats", "stats web db.1 --no-stream", "stats --by node")
 
     enum Grouping: String, CaseIterable, ExpressibleByArgument { case app, node }
 

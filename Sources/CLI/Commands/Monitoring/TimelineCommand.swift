@@ -9,17 +9,13 @@ internal import Parse
 
 package struct TimelineCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "timeline", abstract: "Show past events and who caused them.",
+        verb: "timeline", abstract: "Show past events and who caused them.",
         discussion: """
             Lists events of the whole cluster in time order: deploys and their results,
             scaling, task failures, nodes that went down or came back, jobs and secrets.
             --at shows the ten minutes around a time.
-
-            Examples:
-              hivemind timeline
-              hivemind timeline shop --since 2h
-              hivemind timeline --at 03:10
-            """)
+            """,
+        examples: "timeline", "timeline shop --since 2h", "timeline --at 03:10")
 
     @Argument(help: "Show only the events of this app.", completion: .custom(completeAppNames))
     package var app: String?

@@ -8,18 +8,15 @@ internal import Model
 
 package struct TopCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "top", abstract: "List the processes running in a task.",
+        verb: "top", abstract: "List the processes running in a task.",
         discussion: """
             A target is APP, APP/SERVICE, APP.N (replica N) or a task ID. If several tasks
             match, the first ready one is used. The image does not need `ps`. Without a
             target, shows all tasks of the app in the current directory's Compose file.
             Column names are the same as for ps:
             \(ProcessColumn.allCases.map(\.rawValue).joined(separator: ", ")).
-
-            Examples:
-              hivemind top web
-              hivemind top web.2 pid user rss args
-            """)
+            """,
+        examples: "top web", "top web.2 pid user rss args")
 
     @Argument(help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.", completion: .custom(completeTargets))
     package var target: String?

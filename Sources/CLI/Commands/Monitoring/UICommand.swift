@@ -8,7 +8,7 @@ internal import Model
 
 package struct UICommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "ui", abstract: "Open the web UI.",
+        verb: "ui", abstract: "Open the web UI.",
         discussion: """
             Prints a login link and opens it in a browser, if one is available. The link
             works once, expires after two minutes, and grants your current permissions.
@@ -16,10 +16,8 @@ package struct UICommand: AsyncParsableCommand {
             After `hivemind cluster set --serve-ui`, the link is at https://hivemind.DOMAIN
             once that has a trusted certificate. Otherwise it is at the node: on 127.0.0.1
             for a local or SSH connection, and on the API port for a context with a token.
-
-            Example:
-              hivemind ui
-            """)
+            """,
+        examples: "ui")
 
     @Flag(help: "Print the login link without opening a browser.")
     var noOpen = false

@@ -12,17 +12,12 @@ internal import Model
 
 package struct WhyCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "why", abstract: "Explain why an app or another object does not work.",
+        verb: "why", abstract: "Explain why an app or another object does not work.",
         discussion: """
             Inspects the running containers, and prints each problem once, with its cause,
             its evidence and its fix. If it finds none, it says what it checked.
-
-            Examples:
-              hivemind why web
-              hivemind why shop.example.com
-              hivemind why node alpha
-              hivemind why volume data
-            """)
+            """,
+        examples: "why web", "why shop.example.com", "why node alpha", "why volume data")
 
     /// Alone, these words are kinds without a name. Any other word may be the name of an app.
     static let kinds = ["app", "task", "node", "job"]

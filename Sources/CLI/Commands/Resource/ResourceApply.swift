@@ -9,17 +9,14 @@ internal import ResourceAPI
 
 struct ResourceApply: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "apply", abstract: "Create or update resources from YAML or JSON files.",
+        verb: "apply", abstract: "Create or update resources from YAML or JSON files.",
         discussion: """
             All documents are checked before the first is written. They may include CRDs.
             As with kubectl, fields that others have set stay, and a `status` in the file
             is ignored. A document with `metadata.resourceVersion` is applied only if the
             resource still has that version.
-
-            Examples:
-              hivemind resource apply -f blog.yaml
-              hivemind resource apply -f manifests/ --namespace team --dry-run
-            """)
+            """,
+        examples: "resource apply -f blog.yaml", "resource apply -f manifests/ --namespace team --dry-run")
 
     @Option(
         name: [.customShort("f"), .customLong("filename"), .customLong("file")],

@@ -8,17 +8,15 @@ internal import ResourceAPI
 
 struct ResourceDefine: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Define a kind of resource with a JSON Schema or a Kubernetes CRD.",
+        verb: "create", abstract: "Define a kind of resource with a JSON Schema or a Kubernetes CRD.",
         discussion: """
             A schema with the property `spec` describes the whole resource, including its
             status. Any other schema describes the spec. Defaults are filled in. Unknown
             keywords and recursive references are rejected, and a keyword that is not
             checked gets a warning. A changed definition must fit all existing resources.
-
-            Examples:
-              hivemind resource kind create Website --group example.com --schema website.json
-              hivemind resource kind create -f website-crd.yaml
-            """)
+            """,
+        examples: "resource kind create Website --group example.com --schema website.json",
+        "resource kind create -f website-crd.yaml")
 
     @Argument(help: "Name of the kind, such as Website or websites.example.com. A CRD has its own.")
     var name: String?

@@ -14,12 +14,9 @@ struct ResourceDelete: AsyncParsableCommand {
         verb: "rm", abstract: "Delete resources, and the resources and apps that they own.",
         discussion: """
             A resource with finalizers stays until its operator has removed them.
-
-            Examples:
-              hivemind resource rm website blog --yes
-              hivemind resource rm website -l env=test --cascade foreground
-              hivemind resource rm -f blog.yaml --cascade orphan
-            """)
+            """,
+        examples: "resource rm website blog --yes", "resource rm website -l env=test --cascade foreground",
+        "resource rm -f blog.yaml --cascade orphan")
 
     private struct Target: Sendable {
         var kind: String

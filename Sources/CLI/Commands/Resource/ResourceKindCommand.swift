@@ -66,10 +66,8 @@ struct ResourceUndefine: AsyncParsableCommand {
         verb: "rm", abstract: "Delete the definition of a kind.",
         discussion: """
             Fails while the kind has resources, unless you add --cascade.
-
-            Example:
-              hivemind resource kind rm website --cascade --yes
-            """)
+            """,
+        examples: "resource kind rm website --cascade --yes")
 
     @Argument(help: "Name of the kind.", completion: .custom(completeKinds))
     var kind: String

@@ -7,15 +7,12 @@ internal import ResourceAPI
 
 struct ResourceOwn: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "own", abstract: "Make a resource the owner of an app, or list the apps that it owns.",
+        verb: "own", abstract: "Make a resource the owner of an app, or list the apps that it owns.",
         discussion: """
             An owned app is deleted with its owner; its named volumes stay. To make a
             resource own another resource, set `metadata.ownerReferences` in the other one.
-
-            Examples:
-              hivemind resource own website blog --app blog
-              hivemind resource own website blog
-            """)
+            """,
+        examples: "resource own website blog --app blog", "resource own website blog")
 
     @Argument(
         help: ArgumentHelp("The kind and the name of the owner.", valueName: "kind name"),

@@ -9,14 +9,12 @@ internal import ResourceAPI
 
 struct ResourcePatch: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "patch", abstract: "Change fields of a resource with a JSON merge patch.",
+        verb: "patch", abstract: "Change fields of a resource with a JSON merge patch.",
         discussion: """
             A null removes a field, and a list replaces the whole list.
-
-            Examples:
-              hivemind resource patch website blog -p '{"spec":{"replicas":3}}'
-              hivemind resource patch website blog -p '{"metadata":{"finalizers":[]}}'
-            """)
+            """,
+        examples: "resource patch website blog -p '{\"spec\":{\"replicas\":3}}'",
+        "resource patch website blog -p '{\"metadata\":{\"finalizers\":[]}}'")
 
     enum Subresource: String, CaseIterable, ExpressibleByArgument { case status }
     enum PatchType: String, CaseIterable, ExpressibleByArgument { case merge }

@@ -11,17 +11,14 @@ internal import ResourceAPI
 
 struct ResourceWatchCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "watch", abstract: "Print each change of the resources of a kind.",
+        verb: "watch", abstract: "Print each change of the resources of a kind.",
         discussion: """
             Starts with the current resources, unless you add --after. After a lost
             connection it resumes without missing a change. If the cluster no longer has
             those changes, it fails, and you must list the resources again. With -o json,
             it prints one event on each line.
-
-            Examples:
-              hivemind resource watch websites
-              hivemind resource watch website blog --after 1042 -o json
-            """)
+            """,
+        examples: "resource watch websites", "resource watch website blog --after 1042 -o json")
 
     @Argument(
         help: ArgumentHelp("The kind, and optionally one name.", valueName: "kind name"),

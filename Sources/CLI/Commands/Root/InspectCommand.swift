@@ -11,15 +11,12 @@ internal import StorageCommands
 
 struct InspectCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "inspect", abstract: "Show details of an app, task, node, volume or image.",
+        verb: "inspect", abstract: "Show details of an app, task, node, volume or image.",
         discussion: """
             Shows the first object with that name, in the order above. To look up one kind
             only, use its own command, such as `hivemind app info`.
-
-            Examples:
-              hivemind inspect web
-              hivemind inspect nginx:1.27 -o json
-            """)
+            """,
+        examples: "inspect web", "inspect nginx:1.27 -o json")
 
     @Argument(help: "Names or IDs of the objects.", completion: .custom(completeAnything)) var names: [String]
     @OptionGroup var global: GlobalOptions

@@ -9,7 +9,7 @@ internal import Parse
 
 struct AppAutoscale: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "autoscale", abstract: "Configure autoscaling for an app.",
+        verb: "autoscale", abstract: "Configure autoscaling for an app.",
         discussion: """
             Adds replicas within 30 seconds of higher load and removes them after five
             minutes of lower load. The replica count does not change during a rollout, and
@@ -27,14 +27,10 @@ struct AppAutoscale: AsyncParsableCommand {
             also start a service that is scaled to zero.
 
             To scale CPU and memory instead, see `hivemind app autosize`.
-
-            Examples:
-              hivemind app autoscale web --min 2 --max 10 --cpu 70
-              hivemind app autoscale web --min 2 --max 10 --requests 50
-              hivemind app autoscale web --min 0 --max 3 --idle 30m
-              hivemind app autoscale worker --max 9 --command 'redis-cli -h q llen jobs' --per-replica 10
-              hivemind app autoscale web --off
-            """)
+            """,
+        examples: "app autoscale web --min 2 --max 10 --cpu 70", "app autoscale web --min 2 --max 10 --requests 50",
+        "app autoscale web --min 0 --max 3 --idle 30m",
+        "app autoscale worker --max 9 --command 'redis-cli -h q llen jobs' --per-replica 10", "app autoscale web --off")
 
     @OptionGroup var app: AppNameArgument
     @Option(help: ArgumentHelp("Minimum number of replicas (default: 1); 0 scales to zero when idle.", valueName: "n"))

@@ -10,7 +10,7 @@ internal import Parse
 
 struct AppAutosize: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "autosize", abstract: "Configure vertical autoscaling of an app's CPU and memory.",
+        verb: "autosize", abstract: "Configure vertical autoscaling of an app's CPU and memory.",
         discussion: """
             Applies the sizes of `hivemind app recommend` within your bounds, without
             restarting containers. Only a resource with a bound is changed. A size is
@@ -21,12 +21,9 @@ struct AppAutosize: AsyncParsableCommand {
             A resource that `hivemind app autoscale` targets keeps its size, except after
             an OOM kill. Quotas limit every resize. A deploy that repeats your earlier
             limits keeps the automatic size; a deploy with other limits replaces it.
-
-            Examples:
-              hivemind app autosize web --max-cpu 2 --min-memory 64m --max-memory 1g
-              hivemind app autosize web --window 1h
-              hivemind app autosize web --off
-            """)
+            """,
+        examples: "app autosize web --max-cpu 2 --min-memory 64m --max-memory 1g", "app autosize web --window 1h",
+        "app autosize web --off")
 
     @OptionGroup var app: AppNameArgument
     @Option(help: ArgumentHelp("Lowest CPU limit per replica (default: 0.05).", valueName: "cores"))

@@ -9,7 +9,7 @@ internal import Parse
 
 package struct AppDeploy: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "deploy",
+        verb: "deploy",
         abstract: "Create an app or deploy a new release of it.",
         discussion: """
             Replaces replicas one by one and waits until all run the new release. A failed
@@ -20,15 +20,12 @@ package struct AppDeploy: AsyncParsableCommand {
             The flags describe the whole app: existing settings that you do not repeat are
             removed, after a confirmation on a terminal or a warning otherwise. To change
             some settings and keep the rest, use `hivemind app update`.
-
-            Examples:
-              hivemind app deploy web --image nginx:1.27 --replicas 3 --port 8080:80 --env TOKEN
-              hivemind app deploy db --image postgres:16 --volume data:/var/lib/postgresql/data
-              hivemind app deploy tick --image busybox:1.36 --restart no -- echo hello
-              hivemind app deploy web --image nginx:1.28 --replicas 10 --canary 10%
-              hivemind app deploy web --image shop/web:2 --before-release 'python manage.py migrate'
-              hivemind app deploy -f compose.yaml
-            """)
+            """,
+        examples: "app deploy web --image nginx:1.27 --replicas 3 --port 8080:80 --env TOKEN",
+        "app deploy db --image postgres:16 --volume data:/var/lib/postgresql/data",
+        "app deploy tick --image busybox:1.36 --restart no -- echo hello",
+        "app deploy web --image nginx:1.28 --replicas 10 --canary 10%",
+        "app deploy web --image shop/web:2 --before-release 'python manage.py migrate'", "app deploy -f compose.yaml")
 
     @OptionGroup package var app: AppNameArgument
     @Option(

@@ -8,15 +8,12 @@ internal import Model
 
 struct AppDiff: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "diff", abstract: "Show the differences between two releases.",
+        verb: "diff", abstract: "Show the differences between two releases.",
         discussion: """
             By default, compares the current release with the previous one. The values of
             environment variables are hidden unless you pass --show-env.
-
-            Examples:
-              hivemind app diff web
-              hivemind app diff web --release 2 --to 5
-            """)
+            """,
+        examples: "app diff web", "app diff web --release 2 --to 5")
 
     @OptionGroup var app: AppNameArgument
     @Option(help: ArgumentHelp("Release to compare from (default: the release before --to).", valueName: "n"))

@@ -8,14 +8,12 @@ internal import Model
 
 struct AppHistory: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "history", abstract: "List an app's recent releases and their results.",
+        verb: "history", abstract: "List an app's recent releases and their results.",
         discussion: """
             The last ten releases are kept. Changes are relative to the previous release;
             `hivemind app diff` shows them field by field.
-
-            Example:
-              hivemind app history web
-            """)
+            """,
+        examples: "app history web")
 
     @OptionGroup var app: AppNameArgument
     @OptionGroup var watch: WatchOption

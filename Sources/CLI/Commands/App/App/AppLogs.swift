@@ -9,16 +9,13 @@ internal import MonitoringCommands
 
 struct AppLogs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "logs", abstract: "Show the logs of an app's containers.",
+        verb: "logs", abstract: "Show the logs of an app's containers.",
         discussion: """
             Shows the logs from all nodes. If there are several tasks, each line is
             prefixed with its task. With -f, follows the logs until Ctrl-C. With -o json,
             each line is one JSON document.
-
-            Examples:
-              hivemind app logs web -f
-              hivemind app logs web --tail 100 --since 10m --timestamps
-            """)
+            """,
+        examples: "app logs web -f", "app logs web --tail 100 --since 10m --timestamps")
 
     @OptionGroup var app: AppNameArgument
     @Flag(name: [.customShort("f"), .long], help: "Follow the log output.")

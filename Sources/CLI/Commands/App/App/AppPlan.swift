@@ -11,7 +11,7 @@ internal import Projects
 
 struct AppPlan: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "plan",
+        verb: "plan",
         abstract: "Preview the changes that a deploy would make.",
         discussion: """
             Accepts the flags of `hivemind app deploy`. Without an app name, it plans the
@@ -23,12 +23,9 @@ struct AppPlan: AsyncParsableCommand {
             fails and reports what has changed since: the app, the request, an image, a
             secret, a config or the nodes. Node load is not part of the plan, so a task may
             still start on a different node.
-
-            Examples:
-              hivemind app plan web --image nginx:1.28 --replicas 3
-              hivemind app plan -f compose.yaml
-              hivemind up --plan $(hivemind app plan -o name)
-            """)
+            """,
+        examples: "app plan web --image nginx:1.28 --replicas 3", "app plan -f compose.yaml",
+        "up --plan $(hivemind app plan -o name)")
 
     @OptionGroup var app: AppNameArgument
     @Option(

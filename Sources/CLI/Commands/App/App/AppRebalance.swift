@@ -8,17 +8,14 @@ internal import Model
 
 struct AppRebalance: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rebalance", abstract: "Spread replicas evenly, such as after adding nodes.",
+        verb: "rebalance", abstract: "Spread replicas evenly, such as after adding nodes.",
         discussion: """
             Moves a task only if the replica counts of two nodes, zones or --spread label
             values differ by two or more. Moves five tasks at a time, and stops each one
             only after its replacement runs. It does not move one-off tasks, tasks of
             global services, or tasks that write to a volume or reserve a device.
-
-            Examples:
-              hivemind app rebalance --dry-run
-              hivemind app rebalance web
-            """)
+            """,
+        examples: "app rebalance --dry-run", "app rebalance web")
 
     @OptionGroup var app: AppNameArgument
     @Flag(help: "Show which tasks would move and why, without moving them.") var dryRun = false

@@ -10,18 +10,15 @@ internal import Parse
 
 struct AppRecommend: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "recommend", abstract: "Recommend CPU and memory limits from an app's recorded usage.",
+        verb: "recommend", abstract: "Recommend CPU and memory limits from an app's recorded usage.",
         discussion: """
             Reads the metrics of all nodes and shows, for each service, the usage of its
             busiest replica, the recommended size and the command that applies it. CPU is
             sized for the 95th percentile and memory for the peak, each with 30 % headroom.
             OOM kills and CPU throttling raise the recommendation. It needs at least a
             minute of metrics, and changes nothing; see `hivemind app autosize`.
-
-            Examples:
-              hivemind app recommend web
-              hivemind app recommend shop --service db --window 7d
-            """)
+            """,
+        examples: "app recommend web", "app recommend shop --service db --window 7d")
 
     @OptionGroup var app: AppNameArgument
     @Option(help: ArgumentHelp("Show only this service.", valueName: "name"))

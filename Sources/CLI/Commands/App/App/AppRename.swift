@@ -8,15 +8,13 @@ internal import Model
 
 package struct AppRename: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "rename", abstract: "Rename an app without stopping it.",
+        verb: "rename", abstract: "Rename an app without stopping it.",
         discussion: """
             Tasks, addresses, ports, volumes, routes, policies and history are kept. The
             new name resolves immediately. The old name keeps resolving until the app's
             next release is rolled out, or until another app uses that name.
-
-            Example:
-              hivemind app rename web shop
-            """)
+            """,
+        examples: "app rename web shop")
 
     @Argument(help: "Current name of the app.", completion: .custom(completeAppNames))
     package var name: String

@@ -8,7 +8,7 @@ internal import Model
 
 package struct AppRollback: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "rollback", abstract: "Roll back an app to an earlier release.",
+        verb: "rollback", abstract: "Roll back an app to an earlier release.",
         discussion: """
             By default, rolls back to the most recent successful release that differs from
             the current one. The rollback is a new release with the exact images of the old
@@ -17,11 +17,8 @@ package struct AppRollback: AsyncParsableCommand {
             routes from `route create` are not changed. Other secrets and configs are
             restored only if nothing else differs. Waits for the rollout and uses the exit
             codes of `hivemind app deploy`.
-
-            Examples:
-              hivemind app rollback web
-              hivemind app rollback web --to 3
-            """)
+            """,
+        examples: "app rollback web", "app rollback web --to 3")
 
     @OptionGroup package var apps: AppNamesArgument
     @Option(help: ArgumentHelp("Release number to roll back to; see `hivemind app history`.", valueName: "release"))

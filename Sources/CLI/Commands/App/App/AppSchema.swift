@@ -7,14 +7,12 @@ internal import Model
 
 struct AppSchema: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "schema", abstract: "Print the JSON Schema of an app specification.",
+        verb: "schema", abstract: "Print the JSON Schema of an app specification.",
         discussion: """
             Editors and programs can use the schema to validate the body of
             `PUT /v1/apps/{name}`. It lists every field with its values and limits.
-
-            Example:
-              hivemind app schema > app.schema.json
-            """)
+            """,
+        examples: "app schema > app.schema.json")
 
     @OptionGroup var global: GlobalOptions
 

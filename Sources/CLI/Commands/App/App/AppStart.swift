@@ -8,16 +8,13 @@ internal import Model
 
 package struct AppStart: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "start", abstract: "Start stopped apps.",
+        verb: "start", abstract: "Start stopped apps.",
         discussion: """
             Apps start with the replica count, address, ports and volumes they had before.
             If an app was stopped during a rollout, the rollout continues, and the command
             reports its result like a deploy.
-
-            Examples:
-              hivemind app start web
-              hivemind app start shop/db
-            """)
+            """,
+        examples: "app start web", "app start shop/db")
 
     @OptionGroup package var apps: AppNamesArgument
     @OptionGroup var part: ServiceChoice

@@ -8,17 +8,14 @@ internal import Model
 
 package struct AppStop: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "stop", abstract: "Stop apps without deleting them.",
+        verb: "stop", abstract: "Stop apps without deleting them.",
         discussion: """
             Each task receives its stop signal and has its stop timeout to exit. The app
             keeps its replica count, address, ports and volumes; no other app can use them.
             `hivemind app start` starts it again, and so do deploy, update, restart and
             rollback. Scaling a stopped app sets how many replicas it will start with.
-
-            Examples:
-              hivemind app stop web
-              hivemind app stop shop/db
-            """)
+            """,
+        examples: "app stop web", "app stop shop/db")
 
     @OptionGroup package var apps: AppNamesArgument
     @OptionGroup var part: ServiceChoice

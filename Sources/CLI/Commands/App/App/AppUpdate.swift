@@ -9,20 +9,17 @@ internal import Parse
 
 struct AppUpdate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "update",
+        verb: "update",
         abstract: "Change some settings of an app and keep the rest.",
         discussion: """
             Accepts the flags of `hivemind app deploy`. A repeatable flag adds an entry, or
             replaces the entry with the same environment variable, label, container path or
             port. Flags that end in -rm remove entries. The image changes only if you pass
             --image, even if its tag has moved.
-
-            Examples:
-              hivemind app update web --image nginx:1.28
-              hivemind app update web --image nginx:1.28 --canary 10%
-              hivemind app update web --env LEVEL=debug --env-rm TOKEN --port 8081:80
-              hivemind app update shop --service db --memory 2g --reset cpu
-            """)
+            """,
+        examples: "app update web --image nginx:1.28", "app update web --image nginx:1.28 --canary 10%",
+        "app update web --env LEVEL=debug --env-rm TOKEN --port 8081:80",
+        "app update shop --service db --memory 2g --reset cpu")
 
     @OptionGroup var app: AppNameArgument
     @Option(

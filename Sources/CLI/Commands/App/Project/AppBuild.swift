@@ -12,15 +12,12 @@ internal import StorageCommands
 
 struct AppBuild: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "build", abstract: "Build the images of a Compose file.",
+        verb: "build", abstract: "Build the images of a Compose file.",
         discussion: """
             Builds the images for every node, but does not deploy them. To build and
             deploy, use `hivemind up`.
-
-            Examples:
-              hivemind app build
-              hivemind app build web worker --no-cache
-            """)
+            """,
+        examples: "app build", "app build web worker --no-cache")
 
     @OptionGroup(title: "Compose file") var project: ProjectOptions
     @Argument(help: "Services to build (default: all). You can name them without a directory.")

@@ -11,7 +11,7 @@ internal import Projects
 
 struct AppCheck: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "check", abstract: "Check which keys of a Compose file are supported.",
+        verb: "check", abstract: "Check which keys of a Compose file are supported.",
         discussion: """
             Each key gets a verdict:
               honoured  works as written
@@ -20,10 +20,8 @@ struct AppCheck: AsyncParsableCommand {
               refused   is not supported, so `hivemind up` deploys nothing
 
             Exits with code 2 if any key is refused.
-
-            Example:
-              hivemind app check
-            """)
+            """,
+        examples: "app check")
 
     @OptionGroup(title: "Compose file") var project: ProjectOptions
     @Flag(name: [.customShort("a"), .long], help: "Also show keys that are honoured or ignored.")

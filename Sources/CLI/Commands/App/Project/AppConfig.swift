@@ -7,16 +7,12 @@ internal import Console
 
 struct AppConfig: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "config", abstract: "Print a Compose file in its resolved form.",
+        verb: "config", abstract: "Print a Compose file in its resolved form.",
         discussion: """
             Merges the files, substitutes variables and expands every short form, like
             `docker compose config`. Does not need a daemon.
-
-            Examples:
-              hivemind app config
-              hivemind app config -f compose.yaml -f production.yaml -o json
-              hivemind app config --services
-            """)
+            """,
+        examples: "app config", "app config -f compose.yaml -f production.yaml -o json", "app config --services")
 
     @OptionGroup(title: "Compose file") var project: ProjectOptions
     enum Part: String, EnumerableFlag {

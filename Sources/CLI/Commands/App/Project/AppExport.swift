@@ -11,7 +11,7 @@ internal import Projects
 
 struct AppExport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "export", abstract: "Export an app as Compose or Kubernetes YAML.",
+        verb: "export", abstract: "Export an app as Compose or Kubernetes YAML.",
         discussion: """
             `hivemind up` recreates the app from the Compose file, and
             `hivemind import kube` from the manifests. Neither has the values of secrets,
@@ -20,12 +20,9 @@ struct AppExport: AsyncParsableCommand {
 
             --with-data writes a project that `docker compose up` runs, with the images,
             secrets and data. It needs root and rsync on this machine.
-
-            Examples:
-              hivemind app export web > compose.yaml
-              hivemind app export web --as kube > web.yaml
-              hivemind app export web --with-data ./web-for-docker
-            """)
+            """,
+        examples: "app export web > compose.yaml", "app export web --as kube > web.yaml",
+        "app export web --with-data ./web-for-docker")
 
     enum Form: String, CaseIterable, ExpressibleByArgument { case compose, kube }
 

@@ -13,7 +13,7 @@ internal import Projects
 
 struct AppRun: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "run", abstract: "Run a one-off command for a Compose service.",
+        verb: "run", abstract: "Run a one-off command for a Compose service.",
         discussion: """
             Starts a new container with the service's image, environment variables,
             volumes, secrets, networks and DNS names, but without its published ports. The
@@ -21,12 +21,9 @@ struct AppRun: AsyncParsableCommand {
             running services are not changed. The container's input, output and exit code
             are passed through, with a TTY if you use a terminal. Without --rm, the
             container remains listed until `hivemind down`.
-
-            Examples:
-              hivemind app run --rm web -- python manage.py migrate
-              hivemind app run --rm -e RAILS_ENV=test web -- rails console
-              hivemind app run --rm --no-deps --entrypoint sh web
-            """)
+            """,
+        examples: "app run --rm web -- python manage.py migrate", "app run --rm -e RAILS_ENV=test web -- rails console",
+        "app run --rm --no-deps --entrypoint sh web")
 
     @Flag(name: .customLong("rm"), help: "Remove the container when it exits.")
     var isRemoved = false

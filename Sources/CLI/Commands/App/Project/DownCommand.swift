@@ -10,20 +10,15 @@ internal import Projects
 
 package struct DownCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "down", abstract: "Stop and delete a Compose app, but keep its volumes.",
+        verb: "down", abstract: "Stop and delete a Compose app, but keep its volumes.",
         discussion: """
             A secret or config stays too, unless `up` can create it again from the files.
             An app of only a Dockerfile is just stopped if the cluster has its settings.
 
             Without a Compose file, name the app. Its secrets and configs then stay, and
             --volumes asks before it deletes the mounted volumes that are named APP-*.
-
-            Examples:
-              hivemind down
-              hivemind down shop
-              hivemind down --volumes
-              hivemind down --volumes --dry-run
-            """)
+            """,
+        examples: "down", "down shop", "down --volumes", "down --volumes --dry-run")
 
     @OptionGroup(title: "Compose file") package var project: ProjectOptions
     @Flag(

@@ -6,15 +6,13 @@ internal import Model
 
 struct RolloutAbort: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "abort", abstract: "Abort a rollout and roll back.",
+        verb: "abort", abstract: "Abort a rollout and roll back.",
         discussion: """
             Returns all replicas to the previous release. Replicas that were not updated
             are not restarted. This also works after a blue-green switch, while the old
             tasks are kept. Once they are gone, use `hivemind app rollback`.
-
-            Example:
-              hivemind rollout abort web
-            """)
+            """,
+        examples: "rollout abort web")
 
     @OptionGroup var apps: NamesArgument
     @OptionGroup var wait: WaitOptions

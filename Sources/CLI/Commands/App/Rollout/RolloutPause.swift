@@ -6,14 +6,12 @@ internal import Model
 
 struct RolloutPause: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "pause", abstract: "Pause a rollout.",
+        verb: "pause", abstract: "Pause a rollout.",
         discussion: """
             Updated replicas keep the new release, and the others keep the previous one.
             Replicas that are lost during the pause are replaced with the previous release.
-
-            Example:
-              hivemind rollout pause web
-            """)
+            """,
+        examples: "rollout pause web")
 
     @OptionGroup var apps: NamesArgument
     @OptionGroup var global: GlobalOptions

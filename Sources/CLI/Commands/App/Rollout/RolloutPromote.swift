@@ -6,15 +6,13 @@ internal import Model
 
 struct RolloutPromote: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "promote", abstract: "Promote a canary release to all replicas.",
+        verb: "promote", abstract: "Promote a canary release to all replicas.",
         discussion: """
             Completes a release that was deployed to some replicas with `--canary`, or that
             is paused. Waits for the rollout and uses the same exit codes as
             `hivemind app deploy`.
-
-            Example:
-              hivemind rollout promote web
-            """)
+            """,
+        examples: "rollout promote web")
 
     @OptionGroup var apps: NamesArgument
     @OptionGroup var wait: WaitOptions

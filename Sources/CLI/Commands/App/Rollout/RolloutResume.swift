@@ -6,14 +6,12 @@ internal import Model
 
 struct RolloutResume: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "resume", abstract: "Resume a paused rollout.",
+        verb: "resume", abstract: "Resume a paused rollout.",
         discussion: """
             Failed tasks are retried. A canary release remains a canary. Waits for the
             rollout and uses the same exit codes as `hivemind app deploy`.
-
-            Example:
-              hivemind rollout resume web
-            """)
+            """,
+        examples: "rollout resume web")
 
     @OptionGroup var apps: NamesArgument
     @OptionGroup var wait: WaitOptions

@@ -8,15 +8,13 @@ internal import Model
 
 struct RolloutStatus: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "status", abstract: "Wait until a rollout has finished, and show its result.",
+        verb: "status", abstract: "Wait until a rollout has finished, and show its result.",
         discussion: """
             Returns when the app's latest rollout has ended, is paused or waits as a
             canary. Exits with code 8 if it was rolled back, and with 9 if it failed.
             Without a name, waits for all rollouts that are in progress.
-
-            Example:
-              hivemind rollout status web --timeout 10m
-            """)
+            """,
+        examples: "rollout status web --timeout 10m")
 
     @Argument(help: "Name of the app or served model.", completion: .custom(completeAppNames))
     var names: [String] = []

@@ -8,7 +8,7 @@ internal import Model
 
 struct ServiceCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Create a DNS name for a service outside the cluster.",
+        verb: "create", abstract: "Create a DNS name for a service outside the cluster.",
         discussion: """
             Apps in the same namespace reach it as NAME, and other apps as NAME.NAMESPACE,
             like any app. The name resolves to the given address, or to the addresses that
@@ -18,11 +18,8 @@ struct ServiceCreate: AsyncParsableCommand {
 
             Run the command again to change the target. To create an app instead, use
             `hivemind app deploy`.
-
-            Examples:
-              hivemind service create db --external db.example.org:5432
-              hivemind service create printer --external 192.0.2.7
-            """)
+            """,
+        examples: "service create db --external db.example.org:5432", "service create printer --external 192.0.2.7")
 
     @OptionGroup var service: NameArgument
     @Option(

@@ -11,10 +11,8 @@ struct ServiceList: WatchableVerb {
         discussion: """
             External services are listed in a separate table. Machine-readable output has
             either the services of apps or, with --external, the external services.
-
-            Example:
-              hivemind service ls --app web
-            """)
+            """,
+        examples: "service ls --app web")
 
     @Option(help: ArgumentHelp("List only the services of this app.", valueName: "name"))
     var app: String?

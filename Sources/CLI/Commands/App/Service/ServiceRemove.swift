@@ -10,10 +10,8 @@ struct ServiceRemove: AsyncParsableCommand {
         verb: "rm", abstract: "Delete external services.",
         discussion: """
             Does not affect apps. To delete an app, use `hivemind app rm`.
-
-            Example:
-              hivemind service rm db --yes
-            """)
+            """,
+        examples: "service rm db --yes")
 
     @OptionGroup var services: NamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false

@@ -57,14 +57,12 @@ struct SourceInfo: AsyncParsableCommand {
 
 struct SourceSync: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "sync", abstract: "Deploy the newest commit now.",
+        verb: "sync", abstract: "Deploy the newest commit now.",
         discussion: """
             This also undoes drift, retries a failed commit and brings back an app that
             was stopped or deleted.
-
-            Example:
-              hivemind app source sync shop
-            """)
+            """,
+        examples: "app source sync shop")
 
     @OptionGroup var app: AppNameArgument
     @OptionGroup var wait: WaitOptions

@@ -10,17 +10,15 @@ internal import Parse
 
 struct TemplateDeploy: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "deploy", abstract: "Deploy a template as an app.",
+        verb: "deploy", abstract: "Deploy a template as an app.",
         discussion: """
             Passwords are generated once and stored as secrets. Deploy again to apply a
             newer template: the passwords, variables and domain stay unless you set them.
             A template runs with your permissions, so read the plan of a new one first.
-
-            Examples:
-              hivemind template deploy ghost --name blog --domain blog.example.com --dry-run
-              hivemind template deploy ghost --name blog --route
-              hivemind template deploy ghost --name blog -e MAIL_OPTIONS_HOST=mail.example.com
-            """)
+            """,
+        examples: "template deploy ghost --name blog --domain blog.example.com --dry-run",
+        "template deploy ghost --name blog --route",
+        "template deploy ghost --name blog -e MAIL_OPTIONS_HOST=mail.example.com")
 
     @OptionGroup var template: TemplateArgument
     @Option(help: ArgumentHelp("Name of the app.", valueName: "app"))

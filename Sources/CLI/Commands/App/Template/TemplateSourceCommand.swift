@@ -115,14 +115,12 @@ struct TemplateSourceList: WatchableVerb {
 
 struct TemplateSourceUpdate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "update", abstract: "Read a source of templates again.",
+        verb: "update", abstract: "Read a source of templates again.",
         discussion: """
             Deployed apps do not change until you deploy them again. A folder is read on
             this machine, at the path from which it was added.
-
-            Example:
-              hivemind template source update coolify
-            """)
+            """,
+        examples: "template source update coolify")
 
     @Argument(help: "Name of the source.")
     var name: String

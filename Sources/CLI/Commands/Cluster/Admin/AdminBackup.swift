@@ -9,7 +9,7 @@ internal import Model
 
 struct ClusterBackupExport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "export", abstract: "Back up the cluster state to a file.",
+        verb: "export", abstract: "Back up the cluster state to a file.",
         discussion: """
             Works through any node while the cluster is running. The file contains apps,
             configs, volume definitions (not their data), hashed tokens and the cluster's
@@ -19,11 +19,9 @@ struct ClusterBackupExport: AsyncParsableCommand {
 
             If the cluster has no leader, use --consistency local to back up the state of
             the connected node.
-
-            Examples:
-              hivemind cluster backup export /backup/cluster.backup
-              hivemind cluster backup export - | ssh vault 'cat > cluster.backup'
-            """)
+            """,
+        examples: "cluster backup export /backup/cluster.backup",
+        "cluster backup export - | ssh vault 'cat > cluster.backup'")
 
     @OptionGroup var export: StateExport
 

@@ -10,17 +10,15 @@ internal import MonitoringCommands
 
 struct AdminBundle: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "bundle", abstract: "Create a support bundle for troubleshooting.",
+        verb: "bundle", abstract: "Create a support bundle for troubleshooting.",
         discussion: """
             The bundle contains the `doctor` report, the cluster status, nodes, apps,
             alerts and recent events. When run on a node, it also contains the daemon's
             last log lines. It includes only the names of environment variables, labels,
             secrets and configs, and omits the commands of apps. Items that cannot be
             collected are reported and skipped.
-
-            Example:
-              hivemind admin bundle fault.tar.gz
-            """)
+            """,
+        examples: "admin bundle fault.tar.gz")
 
     @Argument(help: "File to write (default: hivemind-TIME.tar.gz).", completion: .file())
     var file: String?

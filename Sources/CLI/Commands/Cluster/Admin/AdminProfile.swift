@@ -11,18 +11,15 @@ internal import Parse
 
 struct AdminProfile: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "profile", abstract: "Write CPU and memory profiles of a daemon as flame graphs.",
+        verb: "profile", abstract: "Write CPU and memory profiles of a daemon as flame graphs.",
         discussion: """
             Samples the running daemon and writes three graphs: `cpu` shows CPU time,
             `memory` shows allocations during the profile, and `retained` shows which of
             those were not freed. Each graph is written as an SVG file for a browser and
             as folded stacks for other tools. Requires the admin role. A node records one
             profile at a time.
-
-            Examples:
-              hivemind admin profile
-              hivemind admin profile profiles --node node2 --duration 30s --type cpu
-            """)
+            """,
+        examples: "admin profile", "admin profile profiles --node node2 --duration 30s --type cpu")
 
     enum Kind: String, CaseIterable, ExpressibleByArgument { case cpu, memory }
 

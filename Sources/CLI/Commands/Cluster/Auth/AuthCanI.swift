@@ -7,14 +7,11 @@ internal import Model
 
 struct AuthCanI: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "can-i", abstract: "Check whether an action is allowed.",
+        verb: "can-i", abstract: "Check whether an action is allowed.",
         discussion: """
             Prints yes or no. Exits with code 5 if the action is not allowed.
-
-            Examples:
-              hivemind auth can-i deploy app
-              hivemind auth can-i read configs --namespace shop
-            """)
+            """,
+        examples: "auth can-i deploy app", "auth can-i read configs --namespace shop")
 
     @Argument(help: "Action to check: read, write, or a command name such as deploy, scale, delete or drain.") var verb:
         String

@@ -40,14 +40,12 @@ struct AuthGrantList: WatchableVerb {
 
 struct AuthGrantTake: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "take", abstract: "Let stored work run with your permissions.",
+        verb: "take", abstract: "Let stored work run with your permissions.",
         discussion: """
             Review the work first: its commands and targets stay as another user
             stored them. Paused work resumes.
-
-            Example:
-              hivemind auth grant take schedule/nightly
-            """)
+            """,
+        examples: "auth grant take schedule/nightly")
 
     @Argument(help: ArgumentHelp("The work, as shown by `auth grant ls`.", valueName: "kind/name"))
     var work: [String]

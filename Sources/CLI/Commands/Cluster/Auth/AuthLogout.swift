@@ -8,13 +8,11 @@ internal import Model
 
 struct AuthLogout: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "logout", abstract: "End your single sign-on session.",
+        verb: "logout", abstract: "End your single sign-on session.",
         discussion: """
             The context is kept, so `hivemind login --sso` can use its addresses again.
-
-            Example:
-              hivemind auth logout --context prod
-            """)
+            """,
+        examples: "auth logout --context prod")
 
     @OptionGroup var global: GlobalOptions
 

@@ -8,7 +8,7 @@ internal import Parse
 
 struct AuthTokenCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Create an API token.",
+        verb: "create", abstract: "Create an API token.",
         discussion: """
             The token is shown only once, with the command that sets up remote access.
 
@@ -23,13 +23,11 @@ struct AuthTokenCreate: AsyncParsableCommand {
 
             With --rotate, the context that has the token replaces its secret
             automatically until the token expires. Use such a token on one machine only.
-
-            Examples:
-              hivemind auth token create --name anna --role admin
-              hivemind auth token create --name ci --role operator --namespace shop --ttl 30d
-              hivemind auth token create --name deploy --role operator --without exec,forward
-              hivemind auth token create --name laptop --rotate 7d --ttl 365d
-            """)
+            """,
+        examples: "auth token create --name anna --role admin",
+        "auth token create --name ci --role operator --namespace shop --ttl 30d",
+        "auth token create --name deploy --role operator --without exec,forward",
+        "auth token create --name laptop --rotate 7d --ttl 365d")
 
     @Option(help: ArgumentHelp("Name of the token's owner, shown in lists and logs.", valueName: "text")) var name:
         String?

@@ -8,7 +8,7 @@ internal import Model
 
 struct AuthTokenRotate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rotate", abstract: "Replace the secret of an API token.",
+        verb: "rotate", abstract: "Replace the secret of an API token.",
         discussion: """
             The token keeps its ID, permissions and expiry. The new token is shown only
             once. The previous one works until the grace period ends; after a leak, use
@@ -16,11 +16,8 @@ struct AuthTokenRotate: AsyncParsableCommand {
 
             Without an ID, the command rotates the token of the context and saves the new
             token there. For automatic rotation, see `auth token create --rotate`.
-
-            Examples:
-              hivemind auth token rotate zvrpygpg --grace 24h
-              hivemind auth token rotate --context prod
-            """)
+            """,
+        examples: "auth token rotate zvrpygpg --grace 24h", "auth token rotate --context prod")
 
     @Argument(help: "Token ID, as shown by `auth token ls`.", completion: .custom(completeNames))
     var id: String?

@@ -15,7 +15,7 @@ struct ClusterDiscoveryCommand: ParsableCommand {
 
 struct ClusterDiscoverySet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Turn mDNS on or off, or set the metadata service.",
+        verb: "set", abstract: "Turn mDNS on or off, or set the metadata service.",
         discussion: """
             With --mdns, every node answers `hivemind cluster join --discover` on its local
             network. A machine still needs a join token.
@@ -23,11 +23,9 @@ struct ClusterDiscoverySet: AsyncParsableCommand {
             With --metadata-url, every node reads its zone and region from that address and
             sets the labels `zone` and `region`. Labels that you set by hand stay
             unchanged.
-
-            Examples:
-              hivemind cluster discovery set --mdns
-              hivemind cluster discovery set --metadata-url http://ADDRESS --metadata-format aws
-            """)
+            """,
+        examples: "cluster discovery set --mdns",
+        "cluster discovery set --metadata-url http://ADDRESS --metadata-format aws")
 
     @Flag(inversion: .prefixedNo, help: "Answer mDNS queries for _hivemind._tcp.local.")
     var mdns: Bool?

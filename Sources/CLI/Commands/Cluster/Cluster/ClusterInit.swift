@@ -7,7 +7,7 @@ internal import Model
 
 struct ClusterInit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "init", abstract: "Create a cluster with this node as its first node.",
+        verb: "init", abstract: "Create a cluster with this node as its first node.",
         discussion: """
             The node's apps keep running. The command prints a join command for other
             machines and a recovery code. The code opens the cluster's backups, so store it
@@ -17,11 +17,8 @@ struct ClusterInit: AsyncParsableCommand {
             On a public address, or with --encrypt, WireGuard encrypts container traffic
             between nodes. This cannot be turned off, and every node needs WireGuard in its
             kernel. `hivemind cluster set --encrypt` turns it on later.
-
-            Examples:
-              hivemind cluster init
-              hivemind cluster init --advertise 10.0.0.1 --encrypt
-            """)
+            """,
+        examples: "cluster init", "cluster init --advertise 10.0.0.1 --encrypt")
 
     @Flag(
         inversion: .prefixedNo,

@@ -7,7 +7,7 @@ internal import Model
 
 struct ClusterJoin: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "join", abstract: "Join this machine to a cluster.",
+        verb: "join", abstract: "Join this machine to a cluster.",
         discussion: """
             The machine must have no apps and must not belong to another cluster. It sends
             the token's secret only to a cluster whose certificate authority (CA) matches
@@ -17,13 +17,9 @@ struct ClusterJoin: AsyncParsableCommand {
 
             With --discover, the machine finds the cluster by DNS SRV or mDNS, so the token
             still works after the cluster's addresses have changed.
-
-            Examples:
-              hivemind cluster join hmj_0123…
-              hivemind cluster join hmj_0123… --advertise 10.0.0.2
-              hivemind cluster join hmj_0123… --check
-              hivemind cluster join hmj_0123… --discover --discover-domain example.com
-            """)
+            """,
+        examples: "cluster join hmj_0123…", "cluster join hmj_0123… --advertise 10.0.0.2",
+        "cluster join hmj_0123… --check", "cluster join hmj_0123… --discover --discover-domain example.com")
 
     @Argument(help: "Join token, as printed by `hivemind cluster token create`.")
     var token: String?

@@ -7,14 +7,12 @@ internal import Model
 
 struct ClusterLeave: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "leave", abstract: "Remove this node from its cluster.",
+        verb: "leave", abstract: "Remove this node from its cluster.",
         discussion: """
             The node becomes a standalone node. Its tasks are stopped and started on other
             nodes. Its IDs are never reused.
-
-            Example:
-              hivemind cluster leave --yes
-            """)
+            """,
+        examples: "cluster leave --yes")
 
     @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup var global: GlobalOptions

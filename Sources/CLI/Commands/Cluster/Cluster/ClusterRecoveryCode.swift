@@ -16,15 +16,13 @@ struct ClusterRecoveryCode: ParsableCommand {
 
 struct RecoveryCodeShow: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "Print the cluster's recovery code.",
+        verb: "show", abstract: "Print the cluster's recovery code.",
         discussion: """
             The code opens all backups of this cluster and decrypts its secrets. It never
             changes, so earlier copies stay valid. Run this on a voter, as an admin with
             the permission `secret`. The audit log records it.
-
-            Example:
-              hivemind cluster recovery-code show
-            """)
+            """,
+        examples: "cluster recovery-code show")
 
     @OptionGroup var global: GlobalOptions
 
@@ -40,15 +38,12 @@ struct RecoveryCodeShow: AsyncParsableCommand {
 
 struct RecoveryCodeConfirm: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "confirm", abstract: "Check your copy of the recovery code.",
+        verb: "confirm", abstract: "Check your copy of the recovery code.",
         discussion: """
             Enter the code from the place where you store it. Until you do, `cluster risks`
             and `doctor` warn about a cluster with backups. Run this on a voter.
-
-            Examples:
-              hivemind cluster recovery-code confirm
-              hivemind cluster recovery-code confirm --recovery-code-file code
-            """)
+            """,
+        examples: "cluster recovery-code confirm", "cluster recovery-code confirm --recovery-code-file code")
 
     @Option(
         help: ArgumentHelp(

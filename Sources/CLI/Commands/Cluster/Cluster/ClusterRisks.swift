@@ -8,7 +8,7 @@ internal import Model
 
 struct ClusterRisks: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "risks", abstract: "Show what you lose if one node, or every node, dies now.",
+        verb: "risks", abstract: "Show what you lose if one node, or every node, dies now.",
         discussion: """
             Shows one line for each app, the greatest loss first. AT WORST is the loss if
             all nodes die just before the next backup. Without --node, it assumes the node
@@ -17,11 +17,8 @@ struct ClusterRisks: AsyncParsableCommand {
             With -o wide, it lists each volume, each database, and each image in use that
             no registry has, with the copy that is left and the command that closes the
             gap.
-
-            Examples:
-              hivemind cluster risks
-              hivemind cluster risks --node beta
-            """)
+            """,
+        examples: "cluster risks", "cluster risks --node beta")
 
     @Option(help: "The node that dies, or several with commas.") var node: String?
     @OptionGroup var global: GlobalOptions

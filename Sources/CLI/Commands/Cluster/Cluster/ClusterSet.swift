@@ -8,7 +8,7 @@ internal import Parse
 
 struct ClusterSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Change cluster-wide settings.",
+        verb: "set", abstract: "Change cluster-wide settings.",
         discussion: """
             A node that stops responding gets no traffic after two seconds. After
             --down-after, its tasks are started on other nodes. Use a longer time for
@@ -28,14 +28,9 @@ struct ClusterSet: AsyncParsableCommand {
             With --serve-dns, the nodes answer DNS queries for the cluster domain, and
             send visitors only to nodes that work. The command prints the records that
             delegate the domain to them.
-
-            Examples:
-              hivemind cluster set --domain apps.example.com --serve-ui
-              hivemind cluster set --serve-dns
-              hivemind cluster set --encrypt
-              hivemind cluster set --down-after 30s
-              hivemind cluster set --overlay-port 4790
-            """)
+            """,
+        examples: "cluster set --domain apps.example.com --serve-ui", "cluster set --serve-dns",
+        "cluster set --encrypt", "cluster set --down-after 30s", "cluster set --overlay-port 4790")
 
     @Option(
         help: ArgumentHelp(

@@ -12,10 +12,8 @@ struct ClusterSnapshotList: WatchableVerb {
             KIND shows why a snapshot was taken. `scheduled` snapshots are taken daily, and
             seven are kept. `manual` snapshots come from `cluster backup snapshot create`.
             The node takes `log` snapshots automatically to compact its Raft log.
-
-            Example:
-              hivemind cluster backup snapshot ls
-            """)
+            """,
+        examples: "cluster backup snapshot ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup var global: GlobalOptions

@@ -7,16 +7,14 @@ internal import Model
 
 struct ClusterSnapshotSave: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Save a snapshot of the cluster state.",
+        verb: "create", abstract: "Save a snapshot of the cluster state.",
         discussion: """
             The snapshot is stored on the connected node. Writes continue while it is
             taken. The two newest manual snapshots are kept, in addition to the scheduled
             ones. To keep a snapshot longer, copy the file and the manifest next to it to
             another location.
-
-            Example:
-              hivemind cluster backup snapshot create
-            """)
+            """,
+        examples: "cluster backup snapshot create")
 
     @OptionGroup var global: GlobalOptions
 

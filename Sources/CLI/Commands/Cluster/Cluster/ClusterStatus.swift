@@ -8,14 +8,12 @@ internal import Model
 
 struct ClusterStatus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show the leader, members and replication status.",
+        verb: "status", abstract: "Show the leader, members and replication status.",
         discussion: """
             Shows the connected node's view of the cluster, so it also works without a
             leader. Only the leader reports the replication progress of other members.
-
-            Example:
-              hivemind cluster status
-            """)
+            """,
+        examples: "cluster status")
 
     @OptionGroup var global: GlobalOptions
     @OptionGroup var read: ReadOption

@@ -8,16 +8,13 @@ internal import Model
 
 struct ClusterTokenRotate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rotate", abstract: "Replace a join token with a new one.",
+        verb: "rotate", abstract: "Replace a join token with a new one.",
         discussion: """
             The old token is revoked. The new token has the same role and remaining uses,
             and is valid for the old token's full lifetime. You can omit the ID if the
             cluster has only one join token.
-
-            Examples:
-              hivemind cluster token rotate
-              hivemind cluster token rotate ID
-            """)
+            """,
+        examples: "cluster token rotate", "cluster token rotate ID")
 
     @Argument(help: "Token ID, as shown by `cluster token ls`.", completion: .custom(completeNames))
     var id: String?

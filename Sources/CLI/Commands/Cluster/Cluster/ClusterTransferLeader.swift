@@ -7,15 +7,12 @@ internal import Model
 
 struct ClusterTransferLeader: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "transfer-leader", abstract: "Transfer leadership to another member.",
+        verb: "transfer-leader", abstract: "Transfer leadership to another member.",
         discussion: """
             Without a name, the most up-to-date voter becomes the leader. Writes pause
             briefly and are not lost.
-
-            Examples:
-              hivemind cluster transfer-leader
-              hivemind cluster transfer-leader beta
-            """)
+            """,
+        examples: "cluster transfer-leader", "cluster transfer-leader beta")
 
     @Argument(help: "Name or ID of the new leader (or use --name).")
     var name: String?

@@ -7,7 +7,7 @@ internal import Model
 
 struct ContextAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Add or replace a context for a remote cluster.",
+        verb: "create", abstract: "Add or replace a context for a remote cluster.",
         discussion: """
             The first context that you add becomes the current context. The token is sent
             only after the cluster's CA certificate is verified against the digest. If you
@@ -17,12 +17,10 @@ struct ContextAdd: AsyncParsableCommand {
             With --ssh, commands use your ssh to reach the daemon's socket on a node. The
             host key must be known, and the user must be root or have sudo without a
             password. For another socket, use --ssh ssh://user@host/PATH.
-
-            Examples:
-              hivemind context create prod --ssh root@10.0.0.1
-              hivemind context create prod --address 10.0.0.1:4483 --ca-digest 3f… --token-stdin <token
-              hivemind context create prod --address a.example --address b.example --ca-file ca.pem
-            """)
+            """,
+        examples: "context create prod --ssh root@10.0.0.1",
+        "context create prod --address 10.0.0.1:4483 --ca-digest 3f… --token-stdin <token",
+        "context create prod --address a.example --address b.example --ca-file ca.pem")
 
     @Argument(help: "Name of the context.") var name: String
     @OptionGroup var access: ClusterAccessOptions

@@ -8,15 +8,12 @@ internal import Model
 
 struct ContextExport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "export", abstract: "Print a command that adds a context on another machine.",
+        verb: "export", abstract: "Print a command that adds a context on another machine.",
         discussion: """
             Without --with-token, the printed command prompts for a token. Create a
             separate token for each user.
-
-            Examples:
-              hivemind context export prod
-              hivemind context export prod --with-token
-            """)
+            """,
+        examples: "context export prod", "context export prod --with-token")
 
     @Argument(help: "Name of the context.", completion: .custom(completeNames)) var name: String
     @Flag(help: "Include the token in the printed command.") var withToken = false

@@ -7,14 +7,11 @@ internal import Model
 
 struct ContextSet: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "set", abstract: "Change the namespace or the token of a context.",
+        verb: "set", abstract: "Change the namespace or the token of a context.",
         discussion: """
             To change a context's addresses, run `hivemind context create` again.
-
-            Examples:
-              hivemind context set prod --namespace ai
-              hivemind context set --current --namespace ''
-            """)
+            """,
+        examples: "context set prod --namespace ai", "context set --current --namespace ''")
 
     @Argument(help: "Name of the context.") var name: String?
     @Flag(help: "Change the current context.") var current: Bool = false

@@ -7,15 +7,12 @@ internal import Model
 
 struct ContextUse: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "use", abstract: "Set the current context.",
+        verb: "use", abstract: "Set the current context.",
         discussion: """
             Later commands connect to the cluster of this context. The context `local` is
             this machine's daemon.
-
-            Examples:
-              hivemind context use prod
-              hivemind context use local
-            """)
+            """,
+        examples: "context use prod", "context use local")
 
     @Argument(help: "Name of the context.", completion: .custom(completeNames)) var name: String
     @OptionGroup(title: "Common") var shown: ShowOptions

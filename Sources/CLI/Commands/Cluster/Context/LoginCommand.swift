@@ -7,7 +7,7 @@ internal import Model
 
 package struct LoginCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "login", abstract: "Log in to a remote cluster.",
+        verb: "login", abstract: "Log in to a remote cluster.",
         discussion: """
             Prompts for an API token and stores it. This is the same as `context create`
             followed by `context use`.
@@ -15,13 +15,10 @@ package struct LoginCommand: AsyncParsableCommand {
             With --sso, you log in through the cluster's identity provider instead. A CI
             job can exchange its own OIDC token. Without --address, both renew the session
             of a saved context.
-
-            Examples:
-              hivemind login --address 10.0.0.1:4483
-              hivemind login --address 10.0.0.1:4483 --ca-digest 3f… --token-stdin <token
-              hivemind login --address 10.0.0.1:4483 --sso
-              hivemind login --address 10.0.0.1:4483 --ca-digest 3f… --oidc-token-env ID_TOKEN
-            """)
+            """,
+        examples: "login --address 10.0.0.1:4483", "login --address 10.0.0.1:4483 --ca-digest 3f… --token-stdin <token",
+        "login --address 10.0.0.1:4483 --sso",
+        "login --address 10.0.0.1:4483 --ca-digest 3f… --oidc-token-env ID_TOKEN")
 
     @Option(help: ArgumentHelp("Name of the context to create (default `default`).", valueName: "name"))
     package var name: String?

@@ -7,7 +7,7 @@ internal import Parse
 
 struct ClusterCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Set up a cluster with HTTPS on new servers, over SSH.",
+        verb: "create", abstract: "Set up a cluster with HTTPS on new servers, over SSH.",
         discussion: """
             Checks all servers, installs Hivemind, forms an encrypted cluster and makes it
             your current context. It ends with the DNS records to add, the recovery code
@@ -19,12 +19,10 @@ struct ClusterCreate: AsyncParsableCommand {
 
             After a failure, run the same command again. To add a server, append it. A
             server that has apps or belongs to another cluster is rejected.
-
-            Examples:
-              hivemind cluster create root@203.0.113.1 --domain apps.example.com --email ops@example.com
-              hivemind cluster create web1 web2 web3 --domain apps.example.com --email ops@example.com --serve-dns
-              hivemind cluster create root@10.0.0.1 ubuntu@10.0.0.2 --package hivemind_0.6.0_amd64.deb --dry-run
-            """)
+            """,
+        examples: "cluster create root@203.0.113.1 --domain apps.example.com --email ops@example.com",
+        "cluster create web1 web2 web3 --domain apps.example.com --email ops@example.com --serve-dns",
+        "cluster create root@10.0.0.1 ubuntu@10.0.0.2 --package hivemind_0.6.0_amd64.deb --dry-run")
 
     private static let serversMax: Int = 100
 

@@ -8,14 +8,12 @@ internal import Model
 
 struct FleetDisconnect: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "disconnect", abstract: "Disconnect this cluster from its fleet hub.",
+        verb: "disconnect", abstract: "Disconnect this cluster from its fleet hub.",
         discussion: """
             The cluster deletes the hub's token and stops calling the hub. Apps keep
             running. On a terminal, the command prompts for confirmation.
-
-            Example:
-              hivemind fleet disconnect
-            """)
+            """,
+        examples: "fleet disconnect")
 
     @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup var global: GlobalOptions

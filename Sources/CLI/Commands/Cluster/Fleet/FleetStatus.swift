@@ -8,14 +8,12 @@ internal import Model
 
 struct FleetStatus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show the link to the fleet hub.",
+        verb: "status", abstract: "Show the link to the fleet hub.",
         discussion: """
             The state is connected, connecting, error, or disconnected if no hub is
             configured. The command exits with code 0 in every state.
-
-            Example:
-              hivemind fleet status -o json
-            """)
+            """,
+        examples: "fleet status -o json")
 
     @OptionGroup var global: GlobalOptions
     @OptionGroup var read: ReadOption

@@ -9,7 +9,7 @@ internal import Parse
 
 struct NodeDrain: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "drain", abstract: "Move all tasks off a node and schedule no new ones.",
+        verb: "drain", abstract: "Move all tasks off a node and schedule no new ones.",
         discussion: """
             Each task is stopped only after its replacement is running. Jobs run to
             completion, and so do tasks with `--restart no` that have no port or health
@@ -20,11 +20,8 @@ struct NodeDrain: AsyncParsableCommand {
             The command waits until the tasks have moved. Ctrl-C stops the wait, but the
             drain continues. If the remaining tasks cannot move, the command lists them
             with the reasons and exits with code 7.
-
-            Examples:
-              hivemind node drain beta
-              hivemind node drain beta --move-volumes
-            """)
+            """,
+        examples: "node drain beta", "node drain beta --move-volumes")
 
     @OptionGroup var nodes: NamesArgument
     @Flag(

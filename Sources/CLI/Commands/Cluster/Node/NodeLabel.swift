@@ -8,14 +8,11 @@ internal import Model
 
 struct NodeLabel: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "label", abstract: "Set or remove node labels.",
+        verb: "label", abstract: "Set or remove node labels.",
         discussion: """
             The scheduler spreads tasks across the values of the `zone` label first.
-
-            Examples:
-              hivemind node label beta zone=b disk=fast
-              hivemind node label beta disk-
-            """)
+            """,
+        examples: "node label beta zone=b disk=fast", "node label beta disk-")
 
     @Argument(help: "Name of the node.", completion: .custom(completeNames)) var name: String
     @Argument(help: "Labels to change: `name=value` sets a label, and `name-` removes it.") var labels: [String]

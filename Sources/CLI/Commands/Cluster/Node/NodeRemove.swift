@@ -18,10 +18,8 @@ struct NodeRemove: AsyncParsableCommand {
 
             The command first lists the data that you lose with the node, as
             `hivemind cluster risks --node NAME` does.
-
-            Example:
-              hivemind node rm beta --yes
-            """)
+            """,
+        examples: "node rm beta --yes")
 
     @OptionGroup var nodes: NamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false

@@ -10,17 +10,14 @@ struct NodeRole: AsyncParsableCommand {
     enum Role: String, ExpressibleByArgument, CaseIterable { case auto, voter, observer }
 
     static let configuration = CommandConfiguration(
-        commandName: "role", abstract: "Set whether a node is a voter or an observer.",
+        verb: "role", abstract: "Set whether a node is a voter or an observer.",
         discussion: """
             The cluster automatically chooses 1, 3 or 5 voters, spread across zones. Use
             `observer` for a node that must not vote, `voter` for a node that should be
             preferred as a voter, and `auto` to let the cluster choose. The change takes
             effect within seconds, one voter at a time.
-
-            Examples:
-              hivemind node role alpha observer
-              hivemind node role alpha auto
-            """)
+            """,
+        examples: "node role alpha observer", "node role alpha auto")
 
     @Argument(help: "Name of the node.", completion: .custom(completeNames)) var node: String
     @Argument(help: "New role of the node.") var role: Role

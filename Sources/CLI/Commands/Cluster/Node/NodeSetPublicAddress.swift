@@ -8,18 +8,15 @@ internal import Model
 
 struct NodeSetPublicAddress: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set-public-address", abstract: "Set the address at which clients reach a node.",
+        verb: "set-public-address", abstract: "Set the address at which clients reach a node.",
         discussion: """
             `route check`, the web UI and printed URLs use this address. A node finds it
             automatically if it is the cluster address or an address of an interface. Set
             it for a node behind NAT that has a private cluster address. The traffic
             between nodes does not change.
-
-            Examples:
-              hivemind node set-public-address alpha 203.0.113.5
-              hivemind node set-public-address alpha 203.0.113.5 2001:db8::5
-              hivemind node set-public-address alpha --auto
-            """)
+            """,
+        examples: "node set-public-address alpha 203.0.113.5", "node set-public-address alpha 203.0.113.5 2001:db8::5",
+        "node set-public-address alpha --auto")
 
     @Argument(help: "Name of the node.", completion: .custom(completeNames)) var node: String
     @Argument(help: ArgumentHelp("IPv4 or IPv6 addresses.", valueName: "address")) var addresses: [String] = []

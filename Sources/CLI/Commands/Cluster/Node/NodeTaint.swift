@@ -8,16 +8,12 @@ internal import Model
 
 struct NodeTaint: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "taint", abstract: "Add or remove node taints.",
+        verb: "taint", abstract: "Add or remove node taints.",
         discussion: """
             A tainted node accepts only tasks that tolerate its taints. Tasks that are
             already on the node keep running.
-
-            Examples:
-              hivemind node taint alpha gpu
-              hivemind app deploy train --image train:1 --toleration gpu
-              hivemind node taint alpha gpu-
-            """)
+            """,
+        examples: "node taint alpha gpu", "app deploy train --image train:1 --toleration gpu", "node taint alpha gpu-")
 
     @Argument(help: "Name of the node.", completion: .custom(completeNames)) var node: String
     @Argument(help: ArgumentHelp("Taints to add. Append - to a taint to remove it.", valueName: "taint"))

@@ -8,19 +8,16 @@ internal import Model
 
 struct NodeAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Install Hivemind on a machine over SSH and join it to the cluster.",
+        verb: "add", abstract: "Install Hivemind on a machine over SSH and join it to the cluster.",
         discussion: """
             Uses your ssh with its configuration, keys and known hosts. The user must be
             root or have sudo without a password. A machine without Hivemind gets the
             package of --package, or else a copy of the programs on this machine. A client
             without them uses the release that it came from. If a check fails, the
             installation is undone. It is safe to run the command again.
-
-            Examples:
-              hivemind node add root@10.0.0.2
-              hivemind node add ubuntu@edge.example:2222 --package hivemind_0.6.0_arm64.deb
-              hivemind node add root@10.0.0.3 --name gpu1 --role observer
-            """)
+            """,
+        examples: "node add root@10.0.0.2", "node add ubuntu@edge.example:2222 --package hivemind_0.6.0_arm64.deb",
+        "node add root@10.0.0.3 --name gpu1 --role observer")
 
     @Argument(help: "The machine: user@host, user@host:port, ssh://user@host:port or a host of ~/.ssh/config.")
     var machine: String

@@ -8,7 +8,7 @@ internal import Parse
 
 struct QuotaSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Set the resource quota of a namespace.",
+        verb: "set", abstract: "Set the resource quota of a namespace.",
         discussion: """
             Limits that you do not specify stay unchanged. A deploy, update, scale or run
             that would exceed the quota is rejected immediately. Jobs wait until they fit
@@ -22,13 +22,9 @@ struct QuotaSet: AsyncParsableCommand {
 
             The default limits under STORED OBJECTS apply to every namespace that has a
             quota, or a token that is restricted to it and has write access.
-
-            Examples:
-              hivemind quota set team --cpus 8 --memory 16Gi --tasks 100
-              hivemind quota set team --apps 20 --volumes 20
-              hivemind quota set team --configs 500 --config-size 16Mi --routes 20
-              hivemind quota set team --cpus 12 --reset
-            """)
+            """,
+        examples: "quota set team --cpus 8 --memory 16Gi --tasks 100", "quota set team --apps 20 --volumes 20",
+        "quota set team --configs 500 --config-size 16Mi --routes 20", "quota set team --cpus 12 --reset")
 
     @OptionGroup var quota: QuotaArgument
     @Option(

@@ -8,7 +8,7 @@ internal import Parse
 
 package struct ClusterUpgrade: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "upgrade", abstract: "Upgrade all nodes, one at a time, without downtime.",
+        verb: "upgrade", abstract: "Upgrade all nodes, one at a time, without downtime.",
         discussion: """
             Tests the package on every node and saves a snapshot. Then restarts each
             daemon, the leader last, and waits until it is healthy. A node that fails rolls
@@ -17,12 +17,9 @@ package struct ClusterUpgrade: AsyncParsableCommand {
 
             For a release folder, it verifies the signature and chooses the packages.
             `latest` is the folder that this machine was installed from.
-
-            Examples:
-              hivemind cluster upgrade latest
-              hivemind cluster upgrade https://example.com/hivemind --dry-run
-              hivemind cluster upgrade hivemind_0.4.1_amd64.deb hivemind_0.4.1_arm64.deb
-            """)
+            """,
+        examples: "cluster upgrade latest", "cluster upgrade https://example.com/hivemind --dry-run",
+        "cluster upgrade hivemind_0.4.1_amd64.deb hivemind_0.4.1_arm64.deb")
 
     @Argument(
         help: ArgumentHelp(

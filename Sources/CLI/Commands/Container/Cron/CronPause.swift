@@ -8,14 +8,12 @@ internal import Model
 
 struct CronPause: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "pause", abstract: "Pause a schedule.",
+        verb: "pause", abstract: "Pause a schedule.",
         discussion: """
             No new jobs are created until you resume the schedule. Queued and running jobs
             continue.
-
-            Example:
-              hivemind cron pause backup
-            """)
+            """,
+        examples: "cron pause backup")
 
     @OptionGroup var crons: NamesArgument
     @OptionGroup var global: GlobalOptions

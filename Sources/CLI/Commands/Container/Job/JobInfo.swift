@@ -12,10 +12,8 @@ struct JobInfo: AsyncParsableCommand {
         discussion: """
             Shows the job's progress, how it finished, or why it is waiting. A name instead
             of an ID selects the newest job with that name.
-
-            Example:
-              hivemind job info migrate
-            """)
+            """,
+        examples: "job info migrate")
 
     @OptionGroup var jobs: NamesArgument
     @OptionGroup var global: GlobalOptions

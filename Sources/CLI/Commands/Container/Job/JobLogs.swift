@@ -9,14 +9,12 @@ internal import Parse
 
 struct JobLogs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "logs", abstract: "Show the logs of a running or finished job.",
+        verb: "logs", abstract: "Show the logs of a running or finished job.",
         discussion: """
             A name instead of an ID selects the newest job with that name. For more
             options, use `hivemind logs ID`.
-
-            Example:
-              hivemind job logs migrate --tail 100
-            """)
+            """,
+        examples: "job logs migrate --tail 100")
 
     @OptionGroup var job: NameArgument
     @Option(

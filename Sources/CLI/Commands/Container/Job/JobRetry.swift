@@ -7,14 +7,11 @@ internal import Model
 
 struct JobRetry: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "retry", abstract: "Run a finished job again.",
+        verb: "retry", abstract: "Run a finished job again.",
         discussion: """
             Creates a new job with the same image and settings.
-
-            Examples:
-              hivemind job retry import-512
-              hivemind job retry import-512 --param DAY=2026-03-02
-            """)
+            """,
+        examples: "job retry import-512", "job retry import-512 --param DAY=2026-03-02")
 
     @OptionGroup var jobs: NamesArgument
     @OptionGroup var parameters: ParameterOption

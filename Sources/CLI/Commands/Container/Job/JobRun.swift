@@ -9,7 +9,7 @@ internal import Parse
 
 struct JobRun: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "run", abstract: "Run a job to completion.",
+        verb: "run", abstract: "Run a job to completion.",
         discussion: """
             Accepts the flags of `hivemind app deploy`. The job is queued, runs once on any
             node, and is kept with its output. This command shows the output and exits with
@@ -19,13 +19,11 @@ struct JobRun: AsyncParsableCommand {
             HIVEMIND_REPLICA holds the number of each copy, starting at 1. A job reports
             progress by printing a line such as `::progress 42 loading` (42 percent done),
             and a result for `hivemind job result` by printing `::result TEXT`.
-
-            Examples:
-              hivemind job run migrate --image shop:1.4 -- ./manage.py migrate
-              hivemind job run cleanup --from shop/web -- ./manage.py clearsessions
-              hivemind job run import --image loader:2 --replicas 20 --parallel 4 --retries 3 --deadline 2h
-              hivemind job run report --image report:1 --after import-512 --no-wait
-            """)
+            """,
+        examples: "job run migrate --image shop:1.4 -- ./manage.py migrate",
+        "job run cleanup --from shop/web -- ./manage.py clearsessions",
+        "job run import --image loader:2 --replicas 20 --parallel 4 --retries 3 --deadline 2h",
+        "job run report --image report:1 --after import-512 --no-wait")
 
     @OptionGroup var job: NameArgument
     @OptionGroup(title: "Job options") var options: JobOptions

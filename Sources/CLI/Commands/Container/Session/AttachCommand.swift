@@ -8,17 +8,14 @@ internal import Model
 
 package struct AttachCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "attach", abstract: "Attach to the input and output of a container.",
+        verb: "attach", abstract: "Attach to the input and output of a container.",
         discussion: """
             Shows the container's output from now on, and exits with its exit code. Ctrl-C
             and other signals are forwarded to the container. Ctrl-P Ctrl-Q detaches and
             leaves it running. Most apps have no standard input; a container started with
             `hivemind run -dit` receives your input.
-
-            Examples:
-              hivemind attach web
-              hivemind attach web.2 --sig-proxy=false
-            """)
+            """,
+        examples: "attach web", "attach web.2 --sig-proxy=false")
 
     @Argument(
         help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.",

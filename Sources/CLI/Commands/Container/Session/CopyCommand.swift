@@ -10,7 +10,7 @@ internal import Model
 
 package struct CopyCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "cp", abstract: "Copy files to or from a running container.",
+        verb: "cp", abstract: "Copy files to or from a running container.",
         discussion: """
             One side is TARGET:/path, where TARGET is APP, APP/SERVICE, APP.N or a task ID.
             As with `cp -r`, the source is copied into the destination if that is an
@@ -21,12 +21,8 @@ package struct CopyCommand: AsyncParsableCommand {
             place; writing to a read-only file fails. Without -a, files copied from a
             container lose their setuid and setgid bits and capabilities, and devices are
             skipped.
-
-            Examples:
-              hivemind cp db:/var/lib/dump.sql .
-              hivemind cp site/. web.1:/usr/share/nginx/html
-              hivemind cp web:/etc/nginx - | tar -t
-            """)
+            """,
+        examples: "cp db:/var/lib/dump.sql .", "cp site/. web.1:/usr/share/nginx/html", "cp web:/etc/nginx - | tar -t")
 
     @Flag(name: [.customShort("a"), .long], help: "Preserve the owner and group of the files.")
     var archive = false

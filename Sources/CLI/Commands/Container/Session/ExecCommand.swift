@@ -9,18 +9,15 @@ internal import Parse
 
 package struct ExecCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "exec", abstract: "Run a command in a running container.",
+        verb: "exec", abstract: "Run a command in a running container.",
         discussion: """
             The target is APP, APP/SERVICE, APP.N (replica N) or a task ID. If it matches
             several containers, the first one that responds is used. Exits with the
             command's exit code, or 127 if the command is not found. Without -d, the
             command is terminated when the CLI exits.
-
-            Examples:
-              hivemind exec web -- ls -l /srv
-              hivemind exec -it db.1 -- psql -U postgres
-              hivemind exec -i db -- psql -U postgres < dump.sql
-            """)
+            """,
+        examples: "exec web -- ls -l /srv", "exec -it db.1 -- psql -U postgres",
+        "exec -i db -- psql -U postgres < dump.sql")
 
     @Flag(name: [.customShort("i"), .long], help: "Pass standard input to the command.")
     var interactive = false

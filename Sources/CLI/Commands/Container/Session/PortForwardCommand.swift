@@ -8,16 +8,13 @@ internal import Model
 
 package struct PortForwardCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "port-forward", abstract: "Forward local ports to a container.",
+        verb: "port-forward", abstract: "Forward local ports to a container.",
         discussion: """
             Runs until you press Ctrl-C. The port does not have to be published, and ports
             that listen only on the container's 127.0.0.1 work too. With -o json, prints
             the local ports as soon as they are listening.
-
-            Examples:
-              hivemind port-forward db 5432
-              hivemind port-forward web.2 8080:80
-            """)
+            """,
+        examples: "port-forward db 5432", "port-forward web.2 8080:80")
 
     @Argument(help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.", completion: .custom(completeTargets))
     var target: String

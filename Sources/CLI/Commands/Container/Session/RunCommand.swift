@@ -9,19 +9,16 @@ internal import Parse
 
 package struct RunCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "run", abstract: "Run a one-off container.",
+        verb: "run", abstract: "Run a one-off container.",
         discussion: """
             Accepts the flags of `hivemind app deploy` before the image. Shows the
             container's output and exits with its exit code. The container stops when this
             command exits. With -d, it runs in the background, and `hivemind logs` shows
             its output. With -dit, it keeps a terminal for `hivemind attach`. Without --rm,
             it stays in the list of apps after it exits.
-
-            Examples:
-              hivemind run --rm busybox:1.36 -- echo hello
-              hivemind run --rm -it --volume data:/data debian:12 -- bash
-              hivemind run -d --name backup --volume data:/data:ro registry:5000/backup:3
-            """)
+            """,
+        examples: "run --rm busybox:1.36 -- echo hello", "run --rm -it --volume data:/data debian:12 -- bash",
+        "run -d --name backup --volume data:/data:ro registry:5000/backup:3")
 
     @Flag(name: .customLong("rm"), help: "Remove the container and its app when the container exits.")
     var isRemoved = false

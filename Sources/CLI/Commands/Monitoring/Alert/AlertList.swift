@@ -15,10 +15,8 @@ struct AlertList: WatchableVerb {
             quorum if one more voter failed. `hivemind alert rule ls` lists all rules.
             An alert that another one causes is indented below it.
             With --namespace, alerts about nodes and the cluster are still listed.
-
-            Example:
-              hivemind alert ls
-            """)
+            """,
+        examples: "alert ls")
 
     @Flag(help: "Include resolved alerts.")
     var all = false

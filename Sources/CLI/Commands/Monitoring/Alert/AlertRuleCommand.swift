@@ -14,15 +14,12 @@ struct AlertRuleCommand: ParsableCommand {
 
 struct AlertRuleSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Turn alert rules on or off for the whole cluster.",
+        verb: "set", abstract: "Turn alert rules on or off for the whole cluster.",
         discussion: """
             With --off, the rule's active alerts are resolved without a notification. To
             mute a single alert for a limited time, use `hivemind alert silence`.
-
-            Examples:
-              hivemind alert rule set schedule_held --off
-              hivemind alert rule set schedule_held --on
-            """)
+            """,
+        examples: "alert rule set schedule_held --off", "alert rule set schedule_held --on")
 
     enum State: EnumerableFlag {
         case on, off

@@ -23,10 +23,8 @@ struct AuditList: WatchableVerb {
             20,000 for each caller and kind of object. It is the same on every node, and
             cannot be edited. Writes of the same kind within one second may be combined
             into one entry.
-
-            Example:
-              hivemind audit ls --since 24h
-            """)
+            """,
+        examples: "audit ls --since 24h")
 
     @Option(help: ArgumentHelp("Show entries since this time: 10m, 2h or an RFC 3339 time.", valueName: "time"))
     var since: String?

@@ -9,16 +9,14 @@ internal import Parse
 
 struct AuditExport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "export", abstract: "Export the whole audit log as JSON lines or CSV (admins only).",
+        verb: "export", abstract: "Export the whole audit log as JSON lines or CSV (admins only).",
         discussion: """
             Writes every entry in the time range, oldest first. A warning appears if
             entries in that range were already pruned. In CSV, text that a spreadsheet
             would run as a formula starts with an apostrophe.
-
-            Examples:
-              hivemind audit export > audit.jsonl
-              hivemind audit export q1.csv --since 2026-01-01T00:00:00Z --until 2026-04-01T00:00:00Z
-            """)
+            """,
+        examples: "audit export > audit.jsonl",
+        "audit export q1.csv --since 2026-01-01T00:00:00Z --until 2026-04-01T00:00:00Z")
 
     enum Format: String, CaseIterable, ExpressibleByArgument { case jsonl, json, csv }
 

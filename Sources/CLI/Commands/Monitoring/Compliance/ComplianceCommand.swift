@@ -18,17 +18,14 @@ extension ComplianceReport.Severity: ExpressibleByArgument {}
 
 struct ComplianceReportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "report", abstract: "Report security findings with their evidence and fixes (admins only).",
+        verb: "report", abstract: "Report security findings with their evidence and fixes (admins only).",
         discussion: """
             Checks privileges, network exposure, encryption, tokens, backups, image scans
             and the audit log. A check that lacks its facts is unknown, never passed. The
             HTML report is one file that loads nothing.
-
-            Examples:
-              hivemind compliance report
-              hivemind compliance report --html report.html -o json > report.json
-              hivemind compliance report --fail-on high
-            """)
+            """,
+        examples: "compliance report", "compliance report --html report.html -o json > report.json",
+        "compliance report --fail-on high")
 
     enum Format: String, CaseIterable, ExpressibleByArgument { case text, json, html }
 

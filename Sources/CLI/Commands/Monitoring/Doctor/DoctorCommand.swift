@@ -7,16 +7,14 @@ internal import Model
 
 package struct DoctorCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "doctor", abstract: "Check the cluster for problems.",
+        verb: "doctor", abstract: "Check the cluster for problems.",
         discussion: """
             Checks nodes, the network between them, disks, certificates, backups, apps and
             their running containers. Prints each problem once, with the same cause and fix
             as `hivemind why`. Exits with code 1 if there is a problem. Data without a
             backup is only a warning.
-
-            Example:
-              hivemind doctor
-            """)
+            """,
+        examples: "doctor")
 
     @OptionGroup package var global: GlobalOptions
 

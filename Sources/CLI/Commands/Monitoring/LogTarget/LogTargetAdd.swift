@@ -10,7 +10,7 @@ internal import Parse
 
 struct LogTargetAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Forward container logs to a log server.",
+        verb: "create", abstract: "Forward container logs to a log server.",
         discussion: """
             Each node forwards the new log lines of its own containers, in order. After an
             outage of the target, it resumes where it stopped. The URL starts with
@@ -22,13 +22,11 @@ struct LogTargetAdd: AsyncParsableCommand {
 
             With --audit, the leader sends each new audit log entry as a line of JSON.
             After a restart or a change of leader, it resumes without losing entries.
-
-            Examples:
-              hivemind log-target create syslog --to syslog+tls://logs.example.com
-              hivemind log-target create loki --to loki+http://10.0.0.9:3100 --app shop --app db
-              hivemind log-target create cloud --to otlp+https://otlp.example.com --headers-file token.txt
-              hivemind log-target create siem --audit --to syslog+tls://siem.example.com
-            """)
+            """,
+        examples: "log-target create syslog --to syslog+tls://logs.example.com",
+        "log-target create loki --to loki+http://10.0.0.9:3100 --app shop --app db",
+        "log-target create cloud --to otlp+https://otlp.example.com --headers-file token.txt",
+        "log-target create siem --audit --to syslog+tls://siem.example.com")
 
     @Argument(help: "Name of the log target.")
     var name: String

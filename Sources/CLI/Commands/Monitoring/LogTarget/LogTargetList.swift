@@ -12,10 +12,8 @@ struct LogTargetList: WatchableVerb {
             LAG is the age of the oldest unsent line. LOST counts lines that log rotation
             deleted before they were sent. REFUSED counts lines that the target permanently
             rejected.
-
-            Example:
-              hivemind log-target ls
-            """)
+            """,
+        examples: "log-target ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup var global: GlobalOptions

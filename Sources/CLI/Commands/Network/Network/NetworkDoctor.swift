@@ -7,17 +7,15 @@ internal import Model
 
 struct NetworkDoctor: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "doctor",
+        verb: "doctor",
         abstract: "Diagnose container networking on and between nodes.",
         discussion: """
             Each node tests DNS, connections to other containers and outbound connections
             from its own containers. It also sends small and full-size packets to all other
             nodes, both directly and through the overlay network. Exits with code 1 if a
             check fails.
-
-            Example:
-              hivemind network doctor
-            """)
+            """,
+        examples: "network doctor")
 
     @OptionGroup var global: GlobalOptions
 

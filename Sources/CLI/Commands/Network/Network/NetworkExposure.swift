@@ -8,16 +8,14 @@ internal import Model
 
 struct NetworkExposure: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "exposure", abstract: "Show exposed ports and who can reach them.",
+        verb: "exposure", abstract: "Show exposed ports and who can reach them.",
         discussion: """
             Lists published ports, domains, and apps that use the host network, which
             expose every port that they listen on. Anything not listed is reachable only by
             other apps. Databases and similar services that are open to all clients get a
             warning.
-
-            Example:
-              hivemind network exposure
-            """)
+            """,
+        examples: "network exposure")
 
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption

@@ -7,15 +7,13 @@ internal import Model
 
 struct NetworkIPAMCheck: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "check", abstract: "Check allocated IP addresses against every node.",
+        verb: "check", abstract: "Check allocated IP addresses against every node.",
         discussion: """
             Compares the IP addresses in the cluster state with those in use on the nodes.
             Reports leaked, missing and duplicate addresses, and exits with code 1 if it
             finds any.
-
-            Example:
-              hivemind network ipam check
-            """)
+            """,
+        examples: "network ipam check")
 
     @OptionGroup var global: GlobalOptions
 

@@ -8,7 +8,7 @@ internal import Model
 
 struct NetworkPolicyCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Create an ingress or egress network policy.",
+        verb: "create", abstract: "Create an ingress or egress network policy.",
         discussion: """
             A policy lists who may connect to an app. Policies for one app are additive.
             The services of an app can connect to each other, unless a policy targets one
@@ -36,13 +36,11 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
             Access through a domain is therefore controlled by its route
             (`hivemind route create --allow`), and containers with `--network host` count
             as nodes. Open connections are not interrupted.
-
-            Examples:
-              hivemind network policy create db --to shop/db:5432 --from shop/api namespace:backup
-              hivemind network policy create cache --exception --to shop/cache:6379 --from blog
-              hivemind network policy create office --to wiki --from 192.0.2.0/24
-              hivemind network policy create api-out --egress --from shop/api --to shop/db --to 198.51.100.0/24:443
-            """)
+            """,
+        examples: "network policy create db --to shop/db:5432 --from shop/api namespace:backup",
+        "network policy create cache --exception --to shop/cache:6379 --from blog",
+        "network policy create office --to wiki --from 192.0.2.0/24",
+        "network policy create api-out --egress --from shop/api --to shop/db --to 198.51.100.0/24:443")
 
     @OptionGroup var policy: NameArgument
     @Flag(help: "Create an egress policy, which limits an app's outgoing connections.")

@@ -7,7 +7,7 @@ internal import Model
 
 struct NetworkPolicyDefaultCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "default", abstract: "Set the default network policy of a namespace.",
+        verb: "default", abstract: "Set the default network policy of a namespace.",
         discussion: """
             The default applies to apps that have no policy. With `private`, the initial
             setting, a Compose project accepts its own networks, and other apps accept
@@ -19,11 +19,9 @@ struct NetworkPolicyDefaultCommand: AsyncParsableCommand {
 
             With --egress, the default applies to outgoing connections. With `deny`, a
             service can then reach only the other services of its app, DNS and its node.
-
-            Examples:
-              hivemind network policy default deny --namespace shop
-              hivemind network policy default deny --egress --namespace shop
-            """)
+            """,
+        examples: "network policy default deny --namespace shop",
+        "network policy default deny --egress --namespace shop")
 
     @Argument(help: "Default action: private, allow or deny.") var rule: NetworkDefaultRequest.Default
     @Flag(help: "Set the default for outgoing connections.")

@@ -11,10 +11,8 @@ struct NetworkPolicyDelete: AsyncParsableCommand {
         discussion: """
             If an app has no other policy, the default of its namespace applies again.
             Deleting an exception blocks new connections from its callers.
-
-            Example:
-              hivemind network policy rm db --yes
-            """)
+            """,
+        examples: "network policy rm db --yes")
 
     @OptionGroup var policies: NamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false

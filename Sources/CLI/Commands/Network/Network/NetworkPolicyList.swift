@@ -11,10 +11,8 @@ struct NetworkPolicyListCommand: WatchableVerb {
         discussion: """
             Egress policies are shown in a separate table. Machine-readable output contains
             only ingress policies, or only egress policies with --egress.
-
-            Example:
-              hivemind network policy ls
-            """)
+            """,
+        examples: "network policy ls")
 
     @Flag(help: "List only egress policies.")
     var egress = false

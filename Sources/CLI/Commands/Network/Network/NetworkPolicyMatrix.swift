@@ -7,16 +7,13 @@ internal import Model
 
 struct NetworkPolicyMatrixCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "matrix", abstract: "Show which services can connect to each other.",
+        verb: "matrix", abstract: "Show which services can connect to each other.",
         discussion: """
             Takes namespaces, Compose networks and policies into account. A service can
             always connect to itself, and nodes can connect to every service. Outgoing
             connections are shown only if an egress policy applies.
-
-            Examples:
-              hivemind network policy matrix
-              hivemind network policy matrix -o json
-            """)
+            """,
+        examples: "network policy matrix", "network policy matrix -o json")
 
     @OptionGroup var global: GlobalOptions
     @OptionGroup var read: ReadOption

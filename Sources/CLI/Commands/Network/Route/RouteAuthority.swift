@@ -8,7 +8,7 @@ internal import Parse
 
 struct RouteAuthority: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "acme", abstract: "Show or set the certificate authority for domains.",
+        verb: "acme", abstract: "Show or set the certificate authority for domains.",
         discussion: """
             Without options, shows the current settings. With --email, the cluster requests
             a certificate for every public domain from Let's Encrypt or another ACME
@@ -29,12 +29,10 @@ struct RouteAuthority: AsyncParsableCommand {
             Settings that you do not specify stay unchanged, with two exceptions: a new
             --directory clears --ca-file and the account binding, and a new --dns-hook
             clears --dns-secret.
-
-            Examples:
-              hivemind route acme --email ops@example.com
-              hivemind route acme --email ops@example.com --dns-hook https://dns.example.com/acme --dns-secret dns-login
-              hivemind route acme --pem >hivemind.pem
-            """)
+            """,
+        examples: "route acme --email ops@example.com",
+        "route acme --email ops@example.com --dns-hook https://dns.example.com/acme --dns-secret dns-login",
+        "route acme --pem >hivemind.pem")
 
     @Option(help: ArgumentHelp("Contact email address for the ACME account.", valueName: "address"))
     var email: String?

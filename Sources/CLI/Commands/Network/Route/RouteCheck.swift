@@ -8,13 +8,11 @@ internal import Model
 
 struct RouteCheck: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "check", abstract: "Test a route, from its DNS record to the app.",
+        verb: "check", abstract: "Test a route, from its DNS record to the app.",
         discussion: """
             Exits with code 1 if a step fails.
-
-            Example:
-              hivemind route check shop.example.com
-            """)
+            """,
+        examples: "route check shop.example.com")
 
     @OptionGroup var targets: RoutesArgument
     @OptionGroup var global: GlobalOptions

@@ -7,7 +7,7 @@ internal import Model
 
 struct RouteFronts: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "trusted-proxies", abstract: "Show or set the trusted proxies in front of the nodes.",
+        verb: "trusted-proxies", abstract: "Show or set the trusted proxies in front of the nodes.",
         discussion: """
             A trusted proxy, such as a load balancer, can report the address of the real
             client. The X-Forwarded-For and X-Forwarded-Proto headers are accepted from
@@ -17,12 +17,9 @@ struct RouteFronts: AsyncParsableCommand {
 
             Without options, shows the trusted proxies. Settings that you do not specify
             stay unchanged.
-
-            Examples:
-              hivemind route trusted-proxies --trusted-ips 10.0.5.0/24
-              hivemind route trusted-proxies --proxy-protocol 10.0.6.7
-              hivemind route trusted-proxies --off
-            """)
+            """,
+        examples: "route trusted-proxies --trusted-ips 10.0.5.0/24", "route trusted-proxies --proxy-protocol 10.0.6.7",
+        "route trusted-proxies --off")
 
     @Option(
         help: ArgumentHelp(

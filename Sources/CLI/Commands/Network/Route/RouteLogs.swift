@@ -8,7 +8,7 @@ internal import Model
 
 struct RouteLogs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "logs", abstract: "Show the access log of routes.",
+        verb: "logs", abstract: "Show the access log of routes.",
         discussion: """
             Each line shows the time the request finished, the client, user, method,
             requested URL, status, duration, bytes sent and the replica that responded. `-`
@@ -17,12 +17,9 @@ struct RouteLogs: AsyncParsableCommand {
             line is a JSON document.
 
             Each node keeps the last 64 MiB of the log.
-
-            Examples:
-              hivemind route logs shop.example.com -f
-              hivemind route logs shop.example.com/api --since 10m --grep ' 5[0-9][0-9] '
-              hivemind route logs --tail 50
-            """)
+            """,
+        examples: "route logs shop.example.com -f",
+        "route logs shop.example.com/api --since 10m --grep ' 5[0-9][0-9] '", "route logs --tail 50")
 
     @Argument(
         help: ArgumentHelp(

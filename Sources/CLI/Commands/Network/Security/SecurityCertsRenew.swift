@@ -8,16 +8,13 @@ internal import Model
 
 struct SecurityCertsRenew: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "renew", abstract: "Renew node certificates now.",
+        verb: "renew", abstract: "Renew node certificates now.",
         discussion: """
             Open connections are not interrupted. Nodes also renew their certificates
             automatically halfway through their lifetime. A node that is down renews its
             certificate when it comes back, and the command waits for it.
-
-            Examples:
-              hivemind security certs renew
-              hivemind security certs renew alpha beta
-            """)
+            """,
+        examples: "security certs renew", "security certs renew alpha beta")
 
     @Argument(help: "Names of the nodes (default: all nodes).", completion: .custom(completeNodeNames))
     var nodes: [String] = []

@@ -7,16 +7,14 @@ internal import Model
 
 struct SecurityCertsRotateCA: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rotate-ca", abstract: "Replace the cluster's certificate authority (CA).",
+        verb: "rotate-ca", abstract: "Replace the cluster's certificate authority (CA).",
         discussion: """
             Open connections are not interrupted. First every node trusts the new CA, then
             each node gets a certificate from it, and finally the old CA is removed. The
             rotation waits for nodes that are down, so start or remove them. Existing join
             tokens become invalid. Ctrl-C stops the wait, but the rotation continues.
-
-            Example:
-              hivemind security certs rotate-ca --yes
-            """)
+            """,
+        examples: "security certs rotate-ca --yes")
 
     @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup var waiting: CertificateWaiting

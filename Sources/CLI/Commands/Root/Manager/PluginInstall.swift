@@ -10,16 +10,14 @@ internal import Model
 
 struct PluginInstall: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "install", abstract: "Install a plugin from a file or an https URL.",
+        verb: "install", abstract: "Install a plugin from a file or an https URL.",
         discussion: """
             Copies a program or script to ~/.config/hivemind/plugins. A download requires
             its SHA-256 checksum. A plugin runs with your permissions and can use your
             contexts, so install only plugins that you trust.
-
-            Examples:
-              hivemind plugin install ./hivemind-report
-              hivemind plugin install https://example.com/report-linux --name report --sha256 9f86…
-            """)
+            """,
+        examples: "plugin install ./hivemind-report",
+        "plugin install https://example.com/report-linux --name report --sha256 9f86…")
 
     private static let bytesMax: Int = 256 << 20
 

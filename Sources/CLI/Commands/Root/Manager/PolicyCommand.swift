@@ -19,7 +19,7 @@ package struct PolicyCommand: ParsableCommand {
 
 struct PolicyApply: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "apply", abstract: "Create or replace policies from a file.",
+        verb: "apply", abstract: "Create or replace policies from a file.",
         discussion: """
             The cluster rejects every installation, deploy and activation that breaks a
             policy. Running workloads are reported but not stopped. Requires the admin
@@ -46,11 +46,8 @@ struct PolicyApply: AsyncParsableCommand {
             shared_mounts and oom_protection; `allow: []` permits none of them.
             `unscanned` (deny, warn or allow; default deny) applies to images without a
             scan or with an outdated one; see `hivemind image scan`.
-
-            Examples:
-              hivemind admission apply -f policy.yaml --dry-run
-              hivemind admission apply -f policy.yaml
-            """)
+            """,
+        examples: "admission apply -f policy.yaml --dry-run", "admission apply -f policy.yaml")
 
     @Option(
         name: [.customShort("f"), .long],

@@ -8,7 +8,7 @@ internal import Model
 
 struct ConfigSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Create or update a config.",
+        verb: "set", abstract: "Create or update a config.",
         discussion: """
             The contents come from an argument, a file or standard input.
 
@@ -18,13 +18,9 @@ struct ConfigSet: AsyncParsableCommand {
 
             Every write gives the config a new version ID, which `config ls` shows. The ID
             increases with each write, but it is not a count of versions.
-
-            Examples:
-              hivemind config set greeting hello
-              hivemind config set nginx/site.conf --file site.conf
-              hivemind config set greeting <greeting.txt
-              hivemind config set greeting bye --if-version 42
-            """)
+            """,
+        examples: "config set greeting hello", "config set nginx/site.conf --file site.conf",
+        "config set greeting <greeting.txt", "config set greeting bye --if-version 42")
 
     @OptionGroup var config: NameArgument
     @Argument(help: "Contents of the config, or - to read them from standard input.")

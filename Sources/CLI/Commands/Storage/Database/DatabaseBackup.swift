@@ -10,17 +10,14 @@ internal import Parse
 
 struct DatabaseBackup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "backup", abstract: "Back up a database to S3, now and continuously.",
+        verb: "backup", abstract: "Back up a database to S3, now and continuously.",
         discussion: """
             Makes a full backup. From then on, the database archives every change and
             repeats the backup, so you can restore it to any later time. The destination
             is remembered. `hivemind database info` lists the backups.
-
-            Examples:
-              hivemind database backup db --to s3://backups/shop --credentials s3-keys
-              hivemind database backup db
-              hivemind database backup db --off
-            """)
+            """,
+        examples: "database backup db --to s3://backups/shop --credentials s3-keys", "database backup db",
+        "database backup db --off")
 
     @OptionGroup var name: NameArgument
     @Option(help: ArgumentHelp("Destination of the backups.", valueName: "s3://bucket/prefix")) var to: String?

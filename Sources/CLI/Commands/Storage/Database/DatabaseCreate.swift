@@ -10,17 +10,15 @@ internal import Parse
 
 struct DatabaseCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Create a replicated PostgreSQL database.",
+        verb: "create", abstract: "Create a replicated PostgreSQL database.",
         discussion: """
             Apps reach the primary at NAME and the readers at NAME-ro. The secret
             NAME.app-url holds their URL. NAME.url and NAME.password are the superuser's.
             The database is also an app, so `logs`, `why`, `app scale` and
             `app update --image` work on it.
-
-            Examples:
-              hivemind database create db --engine postgres --replicas 3
-              hivemind database create db --set max_connections=200 --port 5432:5432
-            """)
+            """,
+        examples: "database create db --engine postgres --replicas 3",
+        "database create db --set max_connections=200 --port 5432:5432")
 
     @OptionGroup var name: NameArgument
     @Option(help: "Database engine.") var engine: String = DatabaseService.engine

@@ -14,10 +14,8 @@ struct DatabaseDelete: AsyncParsableCommand {
         discussion: """
             Creating a database with the same name brings the data back. Backups always
             stay in their bucket. --volumes also works after the database was deleted.
-
-            Example:
-              hivemind database rm db --volumes --yes
-            """)
+            """,
+        examples: "database rm db --volumes --yes")
 
     @OptionGroup var name: NameArgument
     @Flag(name: [.customShort("v"), .long], help: "Also delete its volumes with all data, and its secrets.")

@@ -61,17 +61,14 @@ struct DatabaseExport: AsyncParsableCommand {
     enum DumpFormat: String, ExpressibleByArgument, CaseIterable { case plain, gzip, custom }
 
     static let configuration = CommandConfiguration(
-        commandName: "export", abstract: "Write a dump of a database.",
+        verb: "export", abstract: "Write a dump of a database.",
         discussion: """
             The dump is a consistent snapshot from pg_dump, and writes continue meanwhile.
             The file appears only when it is complete. Its name selects the format: .gz is
             compressed SQL, .dump is the custom format for pg_restore, and all else is SQL.
-
-            Examples:
-              hivemind database export db shop.sql.gz
-              hivemind database export db --all everything.sql
-              hivemind database export db | hivemind database import copy
-            """)
+            """,
+        examples: "database export db shop.sql.gz", "database export db --all everything.sql",
+        "database export db | hivemind database import copy")
 
     @OptionGroup var name: NameArgument
     @Argument(help: "File to write, or - for standard output.", completion: .file()) var file: String = "-"

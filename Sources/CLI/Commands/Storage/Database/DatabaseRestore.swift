@@ -8,19 +8,17 @@ internal import Model
 
 struct DatabaseRestore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restore", abstract: "Restore a database to a point in time.",
+        verb: "restore", abstract: "Restore a database to a point in time.",
         discussion: """
             The database keeps serving while the backup is restored beside its data. It
             switches to the restored data only if the recovery succeeds. Writes then wait
             until a standby has a copy. To leave a database as it is, create a second one
             and restore into that with --source. A database whose data is lost waits for
             a restore, or for --empty.
-
-            Examples:
-              hivemind database restore db --to-time 2026-03-01T14:30:00Z
-              hivemind database restore copy --source db --to-time 2026-03-01T14:30:00Z
-              hivemind database restore db --from s3://backups/shop --credentials s3-keys
-            """)
+            """,
+        examples: "database restore db --to-time 2026-03-01T14:30:00Z",
+        "database restore copy --source db --to-time 2026-03-01T14:30:00Z",
+        "database restore db --from s3://backups/shop --credentials s3-keys")
 
     private static let cluster: String = "cluster"
 

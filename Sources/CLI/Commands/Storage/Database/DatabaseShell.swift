@@ -8,16 +8,13 @@ internal import Model
 
 struct DatabaseShell: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "shell", abstract: "Run psql on the primary of a database.",
+        verb: "shell", abstract: "Run psql on the primary of a database.",
         discussion: """
             Arguments after -- go to psql. Exits with the exit code of psql. It connects as
             the superuser, also when apps have taken all connections.
-
-            Examples:
-              hivemind database shell db
-              hivemind database shell db -- -At -c 'select count(*) from orders'
-              hivemind database shell db < script.sql
-            """)
+            """,
+        examples: "database shell db", "database shell db -- -At -c 'select count(*) from orders'",
+        "database shell db < script.sql")
 
     @OptionGroup var name: NameArgument
     @Option(

@@ -8,14 +8,11 @@ internal import Model
 
 struct DatabaseSwitchover: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "switchover", abstract: "Make another replica the primary.",
+        verb: "switchover", abstract: "Make another replica the primary.",
         discussion: """
             No commit is lost. Open connections are closed, and clients must reconnect.
-
-            Examples:
-              hivemind database switchover db
-              hivemind database switchover db --to db.3
-            """)
+            """,
+        examples: "database switchover db", "database switchover db --to db.3")
 
     @OptionGroup var name: NameArgument
     @Option(

@@ -8,20 +8,16 @@ internal import Model
 
 struct DatabaseUpgradeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "upgrade", abstract: "Move a database to another major version of PostgreSQL.",
+        verb: "upgrade", abstract: "Move a database to another major version of PostgreSQL.",
         discussion: """
             The new image first loads the schema on trial. Then the primary stops while its
             data is dumped and loaded, and the replicas restart with the new image. If a
             step fails, the old version continues with all data. The same works for an
             image that sorts text differently. The old data stays until --delete-old.
             Without --timeout, the command waits up to a day.
-
-            Examples:
-              hivemind database upgrade db --image postgres:18 --dry-run
-              hivemind database upgrade db --image postgres:18
-              hivemind database upgrade db --undo
-              hivemind database upgrade db --delete-old
-            """)
+            """,
+        examples: "database upgrade db --image postgres:18 --dry-run", "database upgrade db --image postgres:18",
+        "database upgrade db --undo", "database upgrade db --delete-old")
 
     @OptionGroup var name: NameArgument
     @Option(help: "Image with the new version.") var image: String?

@@ -8,15 +8,13 @@ internal import Model
 
 struct DatabaseVerify: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "verify", abstract: "Check that the backups of a database can be restored.",
+        verb: "verify", abstract: "Check that the backups of a database can be restored.",
         discussion: """
             Restores the newest backup and its WAL from each target into a scratch replica,
             reads all data, and deletes the copy. The running data is not touched. One
             node needs disk space for the copy. This also runs daily.
-
-            Example:
-              hivemind database verify db
-            """)
+            """,
+        examples: "database verify db")
 
     @OptionGroup var name: NameArgument
     @OptionGroup var wait: WaitOptions

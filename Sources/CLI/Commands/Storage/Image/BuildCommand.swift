@@ -9,17 +9,14 @@ internal import Model
 
 package struct BuildCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "build", abstract: "Build an image from a Dockerfile.",
+        verb: "build", abstract: "Build an image from a Dockerfile.",
         discussion: """
             The cluster builds the image, so this machine needs no builder. The result
             belongs to the current namespace, and every node can run it. To build on this
             machine instead, set HIVEMIND_BUILDER to docker, podman or buildctl, or to
             `local` for the first installed builder.
-
-            Examples:
-              hivemind build -t shop:1.4 .
-              hivemind build -t shop:1.4 -f docker/Dockerfile --build-arg VERSION=1.4 .
-            """)
+            """,
+        examples: "build -t shop:1.4 .", "build -t shop:1.4 -f docker/Dockerfile --build-arg VERSION=1.4 .")
 
     @Option(
         name: [.customShort("t"), .long],

@@ -8,17 +8,14 @@ internal import Parse
 
 struct ImageLogin: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "login", abstract: "Log in to a registry.",
+        verb: "login", abstract: "Log in to a registry.",
         discussion: """
             The credentials are checked with the registry first. The cluster stores them
             encrypted and never shows them again. Every node then uses them to pull the
             images of the current namespace. With --cluster-wide, all namespaces can pull
             with the login.
-
-            Examples:
-              hivemind registry login -u anna
-              hivemind registry login registry.example:5000 -u ci --password-stdin <token
-            """)
+            """,
+        examples: "registry login -u anna", "registry login registry.example:5000 -u ci --password-stdin <token")
 
     @OptionGroup var argument: RegistryArgument
     @Option(

@@ -7,14 +7,12 @@ internal import Model
 
 struct ImageLogout: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "logout", abstract: "Log out of a registry.",
+        verb: "logout", abstract: "Log out of a registry.",
         discussion: """
             Deletes the login of the current namespace, or else the cluster-wide one.
             Running apps are not affected, and nodes can still copy images from each other.
-
-            Example:
-              hivemind registry logout registry.example:5000
-            """)
+            """,
+        examples: "registry logout registry.example:5000")
 
     @OptionGroup var argument: RegistryArgument
     @OptionGroup var global: GlobalOptions

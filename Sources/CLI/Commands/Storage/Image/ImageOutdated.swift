@@ -8,17 +8,14 @@ internal import Model
 
 struct ImageOutdated: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "outdated", abstract: "List services whose image has a newer version.",
+        verb: "outdated", abstract: "List services whose image has a newer version.",
         discussion: """
             Asks each registry which digest a service's tag has now. Registries do not
             count these requests as pulls. Skips images that are pinned to a digest,
             built or imported. To update a service on a schedule, set `auto_update` under
             `x-hivemind` in its Compose file.
-
-            Examples:
-              hivemind image outdated
-              hivemind image outdated shop -o json
-            """)
+            """,
+        examples: "image outdated", "image outdated shop -o json")
 
     @Argument(help: "Check only this app.") var app: String?
     @OptionGroup var global: GlobalOptions

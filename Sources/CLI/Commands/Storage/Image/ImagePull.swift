@@ -8,14 +8,12 @@ internal import Parse
 
 struct ImagePull: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "pull", abstract: "Pull images to this node.",
+        verb: "pull", abstract: "Pull images to this node.",
         discussion: """
             In a directory with a Compose file, you can also specify service names. Without
             a name, the images of all its services are pulled.
-
-            Example:
-              hivemind image pull nginx:1.27
-            """)
+            """,
+        examples: "image pull nginx:1.27")
 
     @Argument(help: "Names of the images to pull.", completion: .custom(completeNames)) var images: [String] = []
     @Option(name: .customLong("name"), help: .hidden) var name: String?

@@ -11,7 +11,7 @@ internal import Projects
 
 struct ImagePush: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "push", abstract: "Push an image to the cluster or to a registry.",
+        verb: "push", abstract: "Push an image to the cluster or to a registry.",
         discussion: """
             If the name has no registry host, the image is read from docker, podman or
             buildah on this machine and pushed to the cluster. An archive (*.tar, ./FILE or
@@ -23,13 +23,9 @@ struct ImagePush: AsyncParsableCommand {
             platform is pushed.
 
             Layers that the destination already has are skipped.
-
-            Examples:
-              hivemind push app:1.2
-              hivemind push app.tar
-              hivemind image push registry:5000/team/app:1.2
-              hivemind image push app:1.2 registry:5000/team/app:1.2
-            """)
+            """,
+        examples: "push app:1.2", "push app.tar", "image push registry:5000/team/app:1.2",
+        "image push app:1.2 registry:5000/team/app:1.2")
 
     @Argument(help: "Image or archive to push.", completion: .custom(completeNames)) var image: String
     @Argument(

@@ -10,15 +10,12 @@ internal import Parse
 
 struct ImageSBOM: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "sbom", abstract: "Print the software bill of materials (SBOM) of an image.",
+        verb: "sbom", abstract: "Print the software bill of materials (SBOM) of an image.",
         discussion: """
             Runs Trivy as a job, and prints the packages of the image as JSON. Set it up
             once with `hivemind image scanner set`.
-
-            Examples:
-              hivemind image sbom app:1.2 > app.cdx.json
-              hivemind image sbom app:1.2 --format spdx-json > app.spdx.json
-            """)
+            """,
+        examples: "image sbom app:1.2 > app.cdx.json", "image sbom app:1.2 --format spdx-json > app.spdx.json")
 
     @Argument(help: "Name of the image.") var image: String
     @Option(

@@ -9,16 +9,13 @@ internal import Model
 
 struct ImageSave: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "save", abstract: "Save images from this node to an archive.",
+        verb: "save", abstract: "Save images from this node to an archive.",
         discussion: """
             Writes an OCI archive, which `hivemind image import` and `docker load` can
             read. For a multi-platform image, only this node's platform is saved.
-
-            Examples:
-              hivemind image save app:1.2 -o app.tar
-              hivemind image save app:1.2 db:7 | gzip > images.tar.gz
-              hivemind image save app:1.2 | docker load
-            """)
+            """,
+        examples: "image save app:1.2 -o app.tar", "image save app:1.2 db:7 | gzip > images.tar.gz",
+        "image save app:1.2 | docker load")
 
     @Argument(help: "Names of the images to save.", completion: .custom(completeNames)) var images: [String]
     @Option(

@@ -75,11 +75,8 @@ struct ImageScanList: WatchableVerb {
         discussion: """
             Also lists the images in use that have no scan. With an image or a digest,
             shows the findings of its last scan.
-
-            Examples:
-              hivemind image scan ls
-              hivemind image scan ls nginx:1.27
-            """)
+            """,
+        examples: "image scan ls", "image scan ls nginx:1.27")
 
     @Argument(help: "Name or digest of an image.") var image: String?
     @OptionGroup var watch: WatchOption

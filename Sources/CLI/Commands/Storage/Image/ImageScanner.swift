@@ -16,7 +16,7 @@ struct ImageScanner: ParsableCommand {
 
 struct ImageScannerSet: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "set", abstract: "Turn image scanning on or off, or change its settings.",
+        verb: "set", abstract: "Turn image scanning on or off, or change its settings.",
         discussion: """
             Settings that you omit keep their values, and an empty value restores the
             default. Requires the admin role. The database is one of:
@@ -27,12 +27,9 @@ struct ImageScannerSet: AsyncParsableCommand {
 
             An offline database is a directory with trivy.db and metadata.json, or a
             copy of Trivy's cache directory with db and java-db.
-
-            Examples:
-              hivemind image scanner set --every 24h
-              hivemind image scanner set --image trivy:local --database volume:trivy-db
-              hivemind image scanner set --off
-            """)
+            """,
+        examples: "image scanner set --every 24h", "image scanner set --image trivy:local --database volume:trivy-db",
+        "image scanner set --off")
 
     @Option(
         help: ArgumentHelp(

@@ -8,15 +8,12 @@ internal import Model
 
 struct ImageTag: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "tag", abstract: "Add a name (tag) to an image on this node.",
+        verb: "tag", abstract: "Add a name (tag) to an image on this node.",
         discussion: """
             The new name has the same owner as the image, unless you pass --namespace or
             --cluster-wide. As with an imported image, it is not looked up in a registry.
-
-            Examples:
-              hivemind image tag app:1.2 registry:5000/team/app:1.2
-              hivemind image tag base:1 base:1 --cluster-wide
-            """)
+            """,
+        examples: "image tag app:1.2 registry:5000/team/app:1.2", "image tag base:1 base:1 --cluster-wide")
 
     @Argument(help: "Existing name of the image.", completion: .custom(completeNames)) var source: String
     @Argument(help: "New name for the image.") var target: String

@@ -12,18 +12,14 @@ internal import Programs
 
 struct ModelExport: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "export", abstract: "Copy an installed model's files to this or another machine.",
+        verb: "export", abstract: "Copy an installed model's files to this or another machine.",
         discussion: """
             Writes a tar file, which `hivemind volume restore` can read. With --unpack,
             writes the files into a directory and replaces those with the same names. A
             directory [USER@]HOST:PATH is on another machine, which needs `ssh` and `tar`.
-
-            Examples:
-              hivemind model export qwen3-0-6b
-              hivemind model export qwen3-0-6b - | ssh backup 'cat > qwen3.tar'
-              hivemind model export qwen3-0-6b /mnt/backup/qwen3 --unpack
-              hivemind model export qwen3-0-6b backup:/srv/qwen3 --unpack
-            """)
+            """,
+        examples: "model export qwen3-0-6b", "model export qwen3-0-6b - | ssh backup 'cat > qwen3.tar'",
+        "model export qwen3-0-6b /mnt/backup/qwen3 --unpack", "model export qwen3-0-6b backup:/srv/qwen3 --unpack")
 
     @OptionGroup var model: NameArgument
     @Argument(help: "File or directory to write, or - for standard output (default: NAME.tar).", completion: .file())

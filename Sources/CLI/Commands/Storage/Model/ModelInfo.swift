@@ -14,11 +14,8 @@ struct ModelInfo: WatchableVerb {
             a hub model, the output also shows which nodes have enough disk space and GPU
             memory, the compatible runtimes and a recommended definition. For the state of
             a served model, run `hivemind model status`.
-
-            Examples:
-              hivemind model info Qwen/Qwen3-0.6B
-              hivemind model info qwen3-0-6b
-            """)
+            """,
+        examples: "model info Qwen/Qwen3-0.6B", "model info qwen3-0-6b")
 
     @Argument(help: "Name of an installed model, or OWNER/NAME of a model on the hub.")
     var model: String?

@@ -8,15 +8,12 @@ internal import Model
 
 struct ModelPrune: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "prune", abstract: "Remove failed and unused models.",
+        verb: "prune", abstract: "Remove failed and unused models.",
         discussion: """
             Keeps models that an app needs for a rollback and models that are still
             downloading. Lists the models to remove, then asks for confirmation.
-
-            Examples:
-              hivemind model prune
-              hivemind model prune --dry-run
-            """)
+            """,
+        examples: "model prune", "model prune --dry-run")
 
     @Flag(help: "List the models that would be removed, without removing them.")
     var dryRun = false

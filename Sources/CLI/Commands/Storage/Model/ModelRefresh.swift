@@ -7,16 +7,13 @@ internal import Model
 
 struct ModelRefresh: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "refresh", abstract: "Refresh the cached model information from a hub.",
+        verb: "refresh", abstract: "Refresh the cached model information from a hub.",
         discussion: """
             Nodes cache the hub's responses, and `model search` and `model info` use the
             cache when the hub is unreachable. This command refreshes the specified models,
             or everything that the connected node has cached.
-
-            Examples:
-              hivemind model refresh
-              hivemind model refresh Qwen/Qwen3-0.6B
-            """)
+            """,
+        examples: "model refresh", "model refresh Qwen/Qwen3-0.6B")
 
     @Argument(help: "Models to refresh, as OWNER/NAME (default: all cached models).")
     var models: [String] = []

@@ -8,14 +8,12 @@ internal import Model
 
 struct ModelRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "uninstall", abstract: "Remove an installed model and its volumes.",
+        verb: "uninstall", abstract: "Remove an installed model and its volumes.",
         discussion: """
             If the model is being served, first stop serving it with
             `hivemind model undeploy`.
-
-            Example:
-              hivemind model uninstall qwen3-0-6b
-            """)
+            """,
+        examples: "model uninstall qwen3-0-6b")
 
     @OptionGroup var model: NameArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false

@@ -8,15 +8,12 @@ internal import Model
 
 struct ModelSearch: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "search", abstract: "Search for models on a hub, most downloaded first.",
+        verb: "search", abstract: "Search for models on a hub, most downloaded first.",
         discussion: """
             The search runs on a node, so only nodes need access to the hub. If the hub is
             unreachable, cached results are shown.
-
-            Examples:
-              hivemind model search qwen3
-              hivemind model search embedding --limit 50
-            """)
+            """,
+        examples: "model search qwen3", "model search embedding --limit 50")
 
     @Argument(help: "Search terms.")
     var query: [String] = []

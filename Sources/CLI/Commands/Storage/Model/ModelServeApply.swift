@@ -8,18 +8,15 @@ internal import Model
 
 struct ModelServeApply: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "apply", abstract: "Create or update a served model from a definition.",
+        verb: "apply", abstract: "Create or update a served model from a definition.",
         discussion: """
             A new version starts next to the running one and replaces it when it is ready.
             With --canary, it gets only a share of the requests until you run
             `hivemind model promote`. A deactivated model is activated again.
 
             --timeout limits only how long the command waits; the model continues to load.
-
-            Examples:
-              hivemind model apply -f chat.yaml
-              hivemind model apply -f chat.yaml --canary 1 --timeout 30m
-            """)
+            """,
+        examples: "model apply -f chat.yaml", "model apply -f chat.yaml --canary 1 --timeout 30m")
 
     @OptionGroup var source: ModelServeFileOption
     @Option(

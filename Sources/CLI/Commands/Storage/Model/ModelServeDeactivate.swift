@@ -8,13 +8,11 @@ internal import Model
 
 struct ModelServeDeactivate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "deactivate", abstract: "Stop a model but keep its definition and weights.",
+        verb: "deactivate", abstract: "Stop a model but keep its definition and weights.",
         discussion: """
             The model's memory and devices are released when its replicas have stopped.
-
-            Example:
-              hivemind model deactivate chat
-            """)
+            """,
+        examples: "model deactivate chat")
 
     @OptionGroup var model: NameArgument
     @OptionGroup var wait: WaitOptions

@@ -8,13 +8,11 @@ internal import Model
 
 struct ModelServeDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "undeploy", abstract: "Delete a served model but keep its weights.",
+        verb: "undeploy", abstract: "Delete a served model but keep its weights.",
         discussion: """
             To remove installed weights, run `hivemind model uninstall`.
-
-            Example:
-              hivemind model undeploy chat --yes
-            """)
+            """,
+        examples: "model undeploy chat --yes")
 
     @OptionGroup var model: NameArgument
     @Flag(name: .yes, help: .skipPrompt) var yes = false

@@ -8,15 +8,13 @@ internal import Model
 
 struct ModelServeDiff: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "diff", abstract: "Show the changes that `model apply` would make.",
+        verb: "diff", abstract: "Show the changes that `model apply` would make.",
         discussion: """
             Shows how the definition differs from the served model, where it would run, and
             whether clients would be affected. Nothing is changed. Values of environment
             variables are hidden.
-
-            Example:
-              hivemind model diff -f chat.yaml
-            """)
+            """,
+        examples: "model diff -f chat.yaml")
 
     @OptionGroup var source: ModelServeFileOption
     @OptionGroup var global: GlobalOptions

@@ -11,16 +11,13 @@ internal import Projects
 
 struct ModelServeInit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "init", abstract: "Print a template for a model definition.",
+        verb: "init", abstract: "Print a template for a model definition.",
         discussion: """
             For an installed model, the template has the runtime and the resources that fit
             the model and the nodes, unless you specify --runtime or --file.
-
-            Examples:
-              hivemind model init > chat.yaml
-              hivemind model init --id qwen3-0.6b > qwen3.yaml
-              hivemind model init --runtime vllm --weights qwen3-0-6b > chat.yaml
-            """)
+            """,
+        examples: "model init > chat.yaml", "model init --id qwen3-0.6b > qwen3.yaml",
+        "model init --runtime vllm --weights qwen3-0-6b > chat.yaml")
 
     @Option(
         help: ArgumentHelp(

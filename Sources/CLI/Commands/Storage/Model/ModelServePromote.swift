@@ -9,7 +9,7 @@ internal import Model
 
 struct ModelServePromote: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "promote", abstract: "Promote a model's canary to all replicas.",
+        verb: "promote", abstract: "Promote a model's canary to all replicas.",
         discussion: """
             Completes a rollout started with `model apply --canary`. To roll back instead,
             run `hivemind rollout abort NAME`.
@@ -19,11 +19,8 @@ struct ModelServePromote: AsyncParsableCommand {
             ready. The old replicas stay for 5 minutes, for an instant `app rollback`.
             Without a canary, it replaces the replicas of the current version in the same
             way, or activates a deactivated model.
-
-            Examples:
-              hivemind model promote chat
-              hivemind model promote chat --strategy blue-green
-            """)
+            """,
+        examples: "model promote chat", "model promote chat --strategy blue-green")
 
     @OptionGroup var model: NameArgument
     @Option(help: "How to replace the running version; blue-green switches all traffic in one step.")

@@ -10,16 +10,12 @@ internal import Projects
 
 struct ModelServeStatus: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show the status of served models.",
+        verb: "status", abstract: "Show the status of served models.",
         discussion: """
             Shows each model's version, state, replicas and address, and the reason if it
             is not ready. For installed weights, run `hivemind model ls` or `model info`.
-
-            Examples:
-              hivemind model status
-              hivemind model status chat
-              hivemind model status chat --definition > chat.yaml
-            """)
+            """,
+        examples: "model status", "model status chat", "model status chat --definition > chat.yaml")
 
     @OptionGroup var model: NameArgument
     @Flag(help: "Print the model's definition, which `model apply` accepts, instead of its status.")

@@ -7,15 +7,13 @@ internal import Model
 
 struct ModelServeValidate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "validate", abstract: "Check a model definition without applying it.",
+        verb: "validate", abstract: "Check a model definition without applying it.",
         discussion: """
             Checks the file, the weights, the image, the devices, and whether a node has
             enough resources. Exits with code 2 if a check fails. A warning does not
             prevent the model from running.
-
-            Example:
-              hivemind model validate -f chat.yaml
-            """)
+            """,
+        examples: "model validate -f chat.yaml")
 
     @OptionGroup var source: ModelServeFileOption
     @OptionGroup var global: GlobalOptions

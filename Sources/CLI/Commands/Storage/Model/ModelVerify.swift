@@ -8,14 +8,12 @@ internal import Model
 
 struct ModelVerify: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "verify", abstract: "Verify the checksums of a model's files.",
+        verb: "verify", abstract: "Verify the checksums of a model's files.",
         discussion: """
             Reads all files on every node that has them. Run `model install` again to
             download only the damaged or missing files.
-
-            Example:
-              hivemind model verify qwen3-0-6b
-            """)
+            """,
+        examples: "model verify qwen3-0-6b")
 
     @OptionGroup var model: NameArgument
     @OptionGroup var global: GlobalOptions

@@ -9,13 +9,11 @@ internal import Model
 
 struct SecretRefresh: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "refresh", abstract: "Refresh a linked secret from its external store now.",
+        verb: "refresh", abstract: "Refresh a linked secret from its external store now.",
         discussion: """
             Apps get a new value as after `secret set`. The same value changes nothing.
-
-            Example:
-              hivemind secret refresh db-password
-            """)
+            """,
+        examples: "secret refresh db-password")
 
     @OptionGroup var secret: NameArgument
     @OptionGroup var wait: WaitOptions

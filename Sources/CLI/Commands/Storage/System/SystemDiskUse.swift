@@ -7,15 +7,13 @@ internal import Model
 
 struct SystemDiskUse: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "df", abstract: "Show the disk usage of each node.",
+        verb: "df", abstract: "Show the disk usage of each node.",
         discussion: """
             Shows the space used by images, containers, volumes, logs and the build cache.
             UNUSED counts the items that no app needs, either now or for a rollback. A
             layer shared by several images is counted once for each image.
-
-            Example:
-              hivemind system df
-            """)
+            """,
+        examples: "system df")
 
     @OptionGroup var global: GlobalOptions
 

@@ -8,17 +8,14 @@ internal import Model
 
 struct SystemPrune: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "prune", abstract: "Remove unused images, build cache and, optionally, volumes.",
+        verb: "prune", abstract: "Remove unused images, build cache and, optionally, volumes.",
         discussion: """
             Runs on every node. Keeps everything that an app needs, either now or for a
             rollback, and the cache of a running build. Container files and logs are
             deleted automatically with their tasks. Lists the items to remove, then asks
             for confirmation.
-
-            Examples:
-              hivemind system prune
-              hivemind system prune --all --volumes --dry-run
-            """)
+            """,
+        examples: "system prune", "system prune --all --volumes --dry-run")
 
     @Flag(help: "Also delete anonymous volumes that no app mounts, including their data.")
     var volumes = false
@@ -30,14 +27,12 @@ struct SystemPrune: AsyncParsableCommand {
 
 struct ImagePrune: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "prune", abstract: "Remove unused images from all nodes.",
+        verb: "prune", abstract: "Remove unused images from all nodes.",
         discussion: """
             Keeps the images that an app needs for a rollback to an earlier release.
             Without --all, it also keeps the images that no registry has.
-
-            Example:
-              hivemind image prune
-            """)
+            """,
+        examples: "image prune")
 
     @OptionGroup var prune: PruneOptions
     @OptionGroup var global: GlobalOptions

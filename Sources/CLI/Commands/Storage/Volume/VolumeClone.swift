@@ -8,16 +8,13 @@ internal import Model
 
 struct VolumeClone: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "clone", abstract: "Copy a volume to a new volume.",
+        verb: "clone", abstract: "Copy a volume to a new volume.",
         discussion: """
             The copy is created on the same node, or on the node in --to; files are
             transferred directly between the nodes. The copy has all files as of one
             instant, like a backup.
-
-            Examples:
-              hivemind volume clone data data-test
-              hivemind volume clone data data-test --to beta
-            """)
+            """,
+        examples: "volume clone data data-test", "volume clone data data-test --to beta")
 
     @OptionGroup var volume: NameArgument
     @Argument(help: "Name of the new volume.")

@@ -9,17 +9,15 @@ internal import Model
 
 struct VolumeFailover: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "failover", abstract: "Switch a volume and its apps to the standby node.",
+        verb: "failover", abstract: "Switch a volume and its apps to the standby node.",
         discussion: """
             If the volume's node is down, the apps start from the standby copy, without the
             writes since that copy. The lost node keeps its data as an old copy. With
             manual failover, first check that the apps no longer run there.
 
             If the node is up, the volume is moved without loss, as by `volume move`.
-
-            Example:
-              hivemind volume failover data --yes
-            """)
+            """,
+        examples: "volume failover data --yes")
 
     @OptionGroup var volume: NameArgument
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false

@@ -9,15 +9,13 @@ internal import Model
 
 struct VolumePutFile: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "put-file", abstract: "Create or replace one file in a volume.",
+        verb: "put-file", abstract: "Create or replace one file in a volume.",
         discussion: """
             The file is replaced in one step after the upload is complete, and keeps its
             owner and mode. A new file gets the owner of its directory. Missing directories
             are created. The volume's apps keep running.
-
-            Example:
-              hivemind volume put-file data conf/app.ini ./app.ini
-            """)
+            """,
+        examples: "volume put-file data conf/app.ini ./app.ini")
 
     @Argument(help: "Name of the volume.") var name: String
     @Argument(help: "Path of the file, relative to the volume's root.") var path: String

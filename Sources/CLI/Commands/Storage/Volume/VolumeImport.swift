@@ -10,18 +10,15 @@ internal import Model
 
 struct VolumeImport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "import", abstract: "Copy a directory or a tar file into a volume.",
+        verb: "import", abstract: "Copy a directory or a tar file into a volume.",
         discussion: """
             The volume is created if it does not exist. Its files are replaced in one step
             after the upload is complete, so a failed import changes nothing. Owners,
             modes, times, links, extended attributes and sparse files are preserved. A tar
             file may be compressed with gzip or zstd.
-
-            Examples:
-              hivemind volume import shop-data ./data
-              hivemind volume import shop-data data.tar.gz --node beta
-              hivemind volume import shop-data ./data --stop --yes
-            """)
+            """,
+        examples: "volume import shop-data ./data", "volume import shop-data data.tar.gz --node beta",
+        "volume import shop-data ./data --stop --yes")
 
     @OptionGroup var volume: NameArgument
     @Argument(help: "Directory or tar file to import, or - for a tar stream on standard input.", completion: .file())

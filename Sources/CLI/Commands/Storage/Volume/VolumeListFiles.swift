@@ -8,16 +8,13 @@ internal import Model
 
 struct VolumeListFiles: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls-files", abstract: "List the files in a volume.",
+        verb: "ls-files", abstract: "List the files in a volume.",
         discussion: """
             Lists the first 1000 entries of one directory, sorted by name. Works for a
             volume on any node. Symbolic links are listed but never followed outside the
             volume.
-
-            Examples:
-              hivemind volume ls-files data
-              hivemind volume ls-files data uploads/2026
-            """)
+            """,
+        examples: "volume ls-files data", "volume ls-files data uploads/2026")
 
     @OptionGroup var volume: NameArgument
     @Argument(help: "Directory or file to list, relative to the volume's root.")

@@ -8,7 +8,7 @@ internal import Model
 
 package struct VolumeMove: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "move", abstract: "Move a volume and its data to another node.",
+        verb: "move", abstract: "Move a volume and its data to another node.",
         discussion: """
             The files are copied while the volume's apps keep running. The apps then stop
             briefly, the last changes are copied, and the apps start on the new node. If
@@ -17,12 +17,9 @@ package struct VolumeMove: AsyncParsableCommand {
 
             Volumes that the same tasks mount move together. Sockets are not copied. Ctrl-C
             stops the wait, but the move continues; use --cancel to cancel it.
-
-            Examples:
-              hivemind volume move data --to beta
-              hivemind volume move data              follow a move in progress
-              hivemind volume move data --cancel
-            """)
+            """,
+        examples: "volume move data --to beta", "volume move data              follow a move in progress",
+        "volume move data --cancel")
 
     @OptionGroup package var volume: NameArgument
     @Option(help: ArgumentHelp("Node to move the volume to.", valueName: "node"))

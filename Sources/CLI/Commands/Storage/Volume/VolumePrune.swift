@@ -7,17 +7,14 @@ internal import Model
 
 struct VolumePrune: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "prune", abstract: "Delete unused volumes and their data.",
+        verb: "prune", abstract: "Delete unused volumes and their data.",
         discussion: """
             Deletes the anonymous volumes that no app mounts, on every node and in all
             namespaces unless you specify one. --all also deletes named volumes. Keeps
             installed models and the volumes that an app needs for a rollback. Lists the
             volumes to delete, then asks for confirmation.
-
-            Examples:
-              hivemind volume prune --all --dry-run
-              hivemind volume prune
-            """)
+            """,
+        examples: "volume prune --all --dry-run", "volume prune")
 
     @OptionGroup var prune: PruneOptions
     @OptionGroup var global: GlobalOptions

@@ -8,15 +8,13 @@ internal import Model
 
 struct VolumeRename: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rename", abstract: "Rename a volume, even while it is in use.",
+        verb: "rename", abstract: "Rename a volume, even while it is in use.",
         discussion: """
             Apps that use the volume keep running. Their current and earlier releases and
             the volume's backups refer to the new name. A deploy that still uses the old
             name is rejected.
-
-            Example:
-              hivemind volume rename data notes
-            """)
+            """,
+        examples: "volume rename data notes")
 
     @OptionGroup var volume: NameArgument
     @Argument(help: ArgumentHelp("New name of the volume.", valueName: "new-name"))

@@ -8,7 +8,7 @@ internal import Model
 
 struct VolumeRestore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restore", abstract: "Restore a volume from a backup.",
+        verb: "restore", abstract: "Restore a volume from a backup.",
         discussion: """
             All files of the volume are replaced in one step after the transfer is
             complete, so a failed restore changes nothing. The file may be compressed with
@@ -20,14 +20,10 @@ struct VolumeRestore: AsyncParsableCommand {
             node, its apps start there, and its backup schedules continue. A node that
             comes back keeps its data as volume NAME-old-DATE. A volume that does not exist
             is created.
-
-            Examples:
-              hivemind volume restore data data.tar --stop
-              hivemind volume restore data - < data.tar.gz
-              hivemind volume restore data --from latest --stop
-              hivemind volume restore data --from latest --node beta
-              hivemind volume restore data --from s3://backups/shop --credentials backup-keys
-            """)
+            """,
+        examples: "volume restore data data.tar --stop", "volume restore data - < data.tar.gz",
+        "volume restore data --from latest --stop", "volume restore data --from latest --node beta",
+        "volume restore data --from s3://backups/shop --credentials backup-keys")
 
     @OptionGroup var volume: NameArgument
     @Argument(help: "Tar file to restore, or - for standard input.", completion: .file())

@@ -10,7 +10,7 @@ internal import Parse
 
 struct VolumeStandby: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "standby", abstract: "Keep an up-to-date copy of a volume on another node.",
+        verb: "standby", abstract: "Keep an up-to-date copy of a volume on another node.",
         discussion: """
             Sends only the changed blocks. The volume's containers are frozen briefly, so
             each copy is crash-consistent. Volumes that the same tasks mount are copied
@@ -21,12 +21,9 @@ struct VolumeStandby: AsyncParsableCommand {
             has reached neither a quorum nor the standby node for 15 seconds.
 
             Without flags, shows the standby. With flags, changes only those settings.
-
-            Examples:
-              hivemind volume standby data --every 1m --failover auto
-              hivemind volume standby data --now
-              hivemind volume standby data --off
-            """)
+            """,
+        examples: "volume standby data --every 1m --failover auto", "volume standby data --now",
+        "volume standby data --off")
 
     @OptionGroup var volume: NameArgument
     @Option(help: ArgumentHelp("Time between copies, from 1s to 7d (default: 1m).", valueName: "time"))

@@ -13,6 +13,13 @@ extension CommandConfiguration {
     package init(verb: String, abstract: String, example: String) {
         self.init(verb: verb, abstract: abstract, discussion: "Example:\n  hivemind \(example)")
     }
+
+    /// - Parameter examples: commands without the leading `hivemind`. They follow the discussion.
+    package init(verb: String, abstract: String, discussion: String, examples first: String, _ more: String...) {
+        let heading: String = more.isEmpty ? "Example:" : "Examples:"
+        let lines: String = ([first] + more).map { "\n  hivemind \($0)" }.joined()
+        self.init(verb: verb, abstract: abstract, discussion: "\(discussion)\n\n\(heading)\(lines)")
+    }
 }
 
 /// Options that many verbs have. An `@OptionGroup` without arguments lists them under the heading "Common".

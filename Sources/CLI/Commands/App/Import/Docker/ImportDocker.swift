@@ -12,7 +12,7 @@ internal import Projects
 
 struct ImportDocker: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "docker", abstract: "Move Compose projects with their data from a Docker server.",
+        verb: "docker", abstract: "Move Compose projects with their data from a Docker server.",
         discussion: """
             Shows the plan, and copies the images and the data while Docker keeps serving.
             Run it again to copy only the changes. Each project gets a folder in the
@@ -21,11 +21,9 @@ struct ImportDocker: AsyncParsableCommand {
             --switch then stops the old containers, copies the last changes and starts the
             app. If that fails, the old containers run again. Nothing on the old server is
             deleted. It needs only SSH and Docker; this machine needs rsync.
-
-            Examples:
-              hivemind import docker root@old-server
-              hivemind import docker root@old-server shop --domain shop.example.com --switch
-            """)
+            """,
+        examples: "import docker root@old-server",
+        "import docker root@old-server shop --domain shop.example.com --switch")
 
     @Argument(help: "The old server: user@host, user@host:port, ssh://user@host:port or a host of ~/.ssh/config.")
     var destination: String
