@@ -4,14 +4,14 @@ import { appList } from './apps/apps.js';
 import { ask, whenWarned } from './base/api.js';
 import { draw, h, onDraw, patch, plain } from './base/dom.js';
 import { all, begin, can, known } from './base/state.js';
-import { moment, needsLook, nodeState, span } from './base/words.js';
+import { moment, needsLook, nodeState, plainDot, span } from './base/words.js';
 import { clusterName, selectCluster } from './cluster/clusters.js';
 import { isModel } from './models/inventory.js';
 import { logPage, overview } from './monitoring/overview.js';
 import { find, finder, isFinding } from './search/find.js';
 import { endSession, finishSignOn, signOnButton } from './security/signon.js';
 import { turnTheme } from './settings/appearance.js';
-import { button, check, drawFixesWith, empty, facts, field, input, isOpen, leaveQuestion, open, questions, refused, tabs, tell } from './widgets/parts.js';
+import { button, check, drawFixesWith, empty, facts, field, ICON_ONLY, input, isOpen, leaveQuestion, open, questions, refused, tabs, tell } from './widgets/parts.js';
 import { isNarrow } from './widgets/table.js';
 import { onDemand } from './widgets/views.js';
 
@@ -21,7 +21,13 @@ const inDrawer = body => ({ title: 'Loading', body });
 
 const main = document.getElementById('main'), side = document.getElementById('side'), over = document.getElementById('over'), nav = document.getElementById('nav');
 
-const withModelTabs = (here, list) => () => [tabs([['models', 'Models', '#/models'], ['weights', 'Weights', '#/weights'], ['library', 'Library', '#/library']], here, 'Models, weights and library'), list()];
+const withPanel = (file, list, detail) => ({ list: onDemand(file, list), detail: onDemand(file, detail, inDrawer), size: 2 });
+
+const modelTabs = here => tabs([['models', 'Models', '#/models'], ['weights', 'Weights', '#/weights'], ['library', 'Library', '#/library']], here, 'Models, weights and library');
+function modelPage(here, list, detail) {
+  const view = withPanel(`models/${here}.js`, list, detail);
+  return { ...view, list: () => [modelTabs(here), view.list()] };
+}
 
 /** The tabs below an entry of the navigation: an address, a name, and the endpoint that the tab needs. */
 const sections = {
@@ -43,31 +49,31 @@ const views = {
   logs: { nav: 'overview', title: 'Logs', list: logPage },
   apps: { title: 'Apps', list: appList, detail: onDemand('apps/app.js', 'appView', inDrawer), size: 2, isWhole: true },
   new: { nav: 'apps', isBare: true, title: 'New app', list: onDemand('deploy/deploy.js', 'newAppPage') },
-  templates: { title: 'Templates', list: onDemand('deploy/templates.js', 'templateList'), detail: onDemand('deploy/templates.js', 'templateView', inDrawer), size: 2 },
+  templates: { title: 'Templates', ...withPanel('deploy/templates.js', 'templateList', 'templateView') },
   'template-sources': { nav: 'templates', title: 'Sources of templates', list: onDemand('deploy/templates.js', 'sourceList') },
-  databases: { title: 'Databases', list: onDemand('data/databases.js', 'databaseList'), detail: onDemand('data/databases.js', 'databaseView', inDrawer), size: 2 },
+  databases: { title: 'Databases', ...withPanel('data/databases.js', 'databaseList', 'databaseView') },
   cluster: { nav: 'nodes', title: 'Cluster', list: onDemand('cluster/cluster.js', 'clusterPage') },
   deleted: { title: 'Deleted apps', needs: 'GET /v1/cluster/backup', list: onDemand('cluster/cluster.js', 'deletedPage') },
-  helm: { nav: 'apps', title: 'Helm releases', list: onDemand('apps/helm.js', 'releaseList'), detail: onDemand('apps/helm.js', 'releaseView', inDrawer), size: 2 },
-  jobs: { title: 'Jobs', list: onDemand('apps/jobs.js', 'jobList'), detail: onDemand('apps/jobs.js', 'jobView', inDrawer), size: 2 },
-  schedules: { title: 'Schedules', list: onDemand('apps/jobs.js', 'cronList'), detail: onDemand('apps/jobs.js', 'cronView', inDrawer), size: 2 },
-  volumes: { title: 'Volumes', list: onDemand('data/volumes.js', 'volumeList'), detail: onDemand('data/volumes.js', 'volumeView', inDrawer), size: 2 },
-  secrets: { title: 'Secrets', list: onDemand('data/secrets.js', 'secretList'), detail: onDemand('data/secrets.js', 'secretView', inDrawer), size: 2 },
-  configs: { title: 'Configs', list: onDemand('data/secrets.js', 'configList'), detail: onDemand('data/secrets.js', 'configView', inDrawer), size: 2 },
-  resources: { title: 'Custom resources', list: onDemand('data/resources.js', 'resourceList'), detail: onDemand('data/resources.js', 'resourceView', inDrawer), size: 3 },
+  helm: { nav: 'apps', title: 'Helm releases', ...withPanel('apps/helm.js', 'releaseList', 'releaseView') },
+  jobs: { title: 'Jobs', ...withPanel('apps/jobs.js', 'jobList', 'jobView') },
+  schedules: { title: 'Schedules', ...withPanel('apps/jobs.js', 'cronList', 'cronView') },
+  volumes: { title: 'Volumes', ...withPanel('data/volumes.js', 'volumeList', 'volumeView') },
+  secrets: { title: 'Secrets', ...withPanel('data/secrets.js', 'secretList', 'secretView') },
+  configs: { title: 'Configs', ...withPanel('data/secrets.js', 'configList', 'configView') },
+  resources: { title: 'Custom resources', ...withPanel('data/resources.js', 'resourceList', 'resourceView'), size: 3 },
   kinds: { nav: 'resources', title: 'Kinds of custom resources', list: onDemand('data/resources.js', 'kindList') },
   risks: { title: 'Risks', list: onDemand('data/risks.js', 'riskList') },
-  images: { title: 'Images', needs: 'GET /v1/images', list: onDemand('images/images.js', 'imageList'), detail: onDemand('images/images.js', 'imageView', inDrawer), size: 2 },
-  models: { title: 'Models', list: withModelTabs('models', onDemand('models/models.js', 'modelList')), detail: onDemand('models/models.js', 'modelView', inDrawer), size: 2 },
-  weights: { nav: 'models', title: 'Weights', list: withModelTabs('weights', onDemand('models/weights.js', 'weightsList')), detail: onDemand('models/weights.js', 'weightsView', inDrawer), size: 2 },
-  library: { nav: 'models', title: 'Library', list: withModelTabs('library', onDemand('models/library.js', 'libraryList')), detail: onDemand('models/library.js', 'libraryView', inDrawer), size: 1 },
+  images: { title: 'Images', needs: 'GET /v1/images', ...withPanel('images/images.js', 'imageList', 'imageView') },
+  models: { title: 'Models', ...modelPage('models', 'modelList', 'modelView') },
+  weights: { nav: 'models', title: 'Weights', ...modelPage('weights', 'weightsList', 'weightsView') },
+  library: { nav: 'models', title: 'Library', ...modelPage('library', 'libraryList', 'libraryView'), size: 1 },
   registries: { nav: 'images', title: 'Registries', needs: 'GET /v1/registries', list: onDemand('images/registries.js', 'registryList') },
   updates: { nav: 'images', title: 'Updates', list: onDemand('images/updates.js', 'updateList') },
   scans: { nav: 'images', title: 'Scans', list: onDemand('images/scans.js', 'scanList') },
   network: { title: 'Network', list: onDemand('network/network.js', 'network') },
   https: { nav: 'network', title: 'HTTPS and proxies', list: onDemand('network/https.js', 'httpsPage') },
-  routes: { nav: 'network', title: 'Routes', list: onDemand('network/routes.js', 'routeList'), detail: onDemand('network/routes.js', 'routeView', inDrawer), size: 2 },
-  nodes: { title: 'Nodes', list: onDemand('cluster/nodes.js', 'nodeList'), detail: onDemand('cluster/nodes.js', 'nodeView', inDrawer), size: 1 },
+  routes: { nav: 'network', title: 'Routes', ...withPanel('network/routes.js', 'routeList', 'routeView') },
+  nodes: { title: 'Nodes', ...withPanel('cluster/nodes.js', 'nodeList', 'nodeView'), size: 1 },
   security: { title: 'Security', list: onDemand('security/security.js', 'security') },
   settings: { title: 'Settings', list: onDemand('settings/settings.js', 'settingsPage') },
 };
@@ -120,7 +126,7 @@ function drawer(view, here) {
   }
   return h('aside', { key, 'aria-label': label ?? title, 'data-test': 'drawer', class: `${isFull ? 'full' : ''} ${view.isWhole ? 'whole' : ''}` }, h('header', h('div.title', view.isWhole && h('a.dim', { href: `#/${here.name}`, 'data-test': 'close' }, `${view.title} /`),
     h('h2', { tabindex: '-1', made: node => node.focus({ preventScroll: true }) }, title), head),
-    h('div.tools', tools), !view.isWhole && button('Close', { icon: 'close', bare: true, kind: 'quiet', 'data-test': 'close', onclick: leave })), bar, h('div.content', { key: here.rest[view.size] ?? '', ...(bar ? { role: 'tabpanel', 'aria-label': label ?? title } : {}) }, body));
+    h('div.tools', tools), !view.isWhole && button('Close', { icon: 'close', ...ICON_ONLY, 'data-test': 'close', onclick: leave })), bar, h('div.content', { key: here.rest[view.size] ?? '', ...(bar ? { role: 'tabpanel', 'aria-label': label ?? title } : {}) }, body));
 }
 
 function leave() {
@@ -187,7 +193,7 @@ function drawTop(me) {
   const [tone, word] = links[state], away = (Date.now() - since) / 1000;
   // A short gap is nobody's business.
   const isShort = state === 'waiting' && away < 2;
-  patch(link, [h('i.dot', { class: isShort ? 'good' : tone, 'aria-hidden': 'true' }), h('span', isShort ? 'Live' : word, !isShort && state === 'waiting' && h('span', { 'aria-hidden': 'true' }, ` for ${span(away)}`))]);
+  patch(link, [plainDot(isShort ? 'good' : tone), h('span', isShort ? 'Live' : word, !isShort && state === 'waiting' && h('span', { 'aria-hidden': 'true' }, ` for ${span(away)}`))]);
   link.dataset.state = isShort ? 'live' : state;
   document.getElementById('place').textContent = me && (known.status?.node ?? me.node) ? `via node ${known.status?.node ?? me.node}` : '';
   patch(document.querySelector('#cluster span'), [me ? clusterName() : '']);

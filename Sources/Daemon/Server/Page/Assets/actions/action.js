@@ -1,19 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 // One description of each write operation provides its button, its form, its request and its equivalent command.
-import { once, send } from '../base/api.js';
+import { fieldError, once, send } from '../base/api.js';
 import { draw, h } from '../base/dom.js';
-import { can, renew } from '../base/state.js';
+import { can, known, ownNamespace, renew } from '../base/state.js';
 import { prose } from '../base/words.js';
-import { attempt, button, close, copyable, hintText, note, open, refused, tell, waiting } from '../widgets/parts.js';
+import { attempt, button, close, copyable, hintText, note, open, proseNote, refused, tell, VERBATIM, waiting } from '../widgets/parts.js';
 import { commandText } from './command.js';
 import { fieldsView, focusForm } from './form.js';
 import { draftOfAll, fieldsOf, operation, readAll, valueAt } from './schema.js';
 
-export { flags, inNamespace, raw, then } from './command.js';
+export { commandOn, flags, inChosenNamespace, inNamespace, quote, raw, then } from './command.js';
 export { appSchema, coresText, millisecondsText, secondsText, sizeText } from './schema.js';
 
 /** The actions of all loaded files. Tests compare them with the API and the CLI. */
 export const actions = [];
+
+// Parts that many descriptions share.
+export const addition = { icon: 'plus', kind: 'primary' };
+export const deletion = { label: 'Delete', icon: 'delete', test: 'delete' };
+export const fileTextField = { widget: 'area', rows: 3, upload: true };
+export const namespaceChoice = { label: 'Namespace', pick: 'namespace', when: () => !known.me.namespace };
+export const ownName = subject => subject.name;
+export const inOwnNamespace = () => ({ namespace: ownNamespace() });
 
 const valueOf = (given, ...values) => (typeof given === 'function' ? given(...values) : given);
 const parametersOf = endpoint => [...endpoint.matchAll(/{(\w+)}/g)].map(([, name]) => name);
@@ -112,7 +120,7 @@ function pathOf(form, endpoint, given) {
   return endpoint.split(' ')[1].replace(/{(\w+)}/g, (_, name) => {
     const value = named[name] ?? values[name] ?? subject?.[name];
     // A browser would resolve `..` to another endpoint.
-    if (['', '.', '..'].includes(value ?? '')) throw Object.assign(new Error(`Enter a valid ${name}.`), { field: name });
+    if (['', '.', '..'].includes(value ?? '')) throw fieldError(name, `Enter a valid ${name}.`);
     return encodeURIComponent(value);
   });
 }
@@ -304,9 +312,9 @@ function formView(form) {
     text && h('p', { key: 'text' }, prose(text)),
     h('div.form', { key: 'fields', hidden: Boolean(plan) || !(form.fields.length || description.view) }, fieldsView(form.fields, form.draft, form), description.view?.(form.values, subject, form.current)),
     plan && h('div.form', { key: 'plan', 'data-test': 'preview', made: node => node.scrollIntoView({ block: 'start' }) }, description.preview(plan.reply, form.values, subject)),
-    loses && h('div', { key: 'loses', 'data-test': 'loses' }, note('warn', h('p', prose(loses)))),
+    loses && h('div', { key: 'loses', 'data-test': 'loses' }, proseNote('warn', loses)),
     name && h('label.field', { key: 'confirm' }, h('span', 'Type ', h('code', name), ' to confirm'),
-      h('input', { type: 'text', autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off', 'data-test': 'type-name', value: form.typed, oninput: event => { form.typed = event.target.value; draw(); } })),
+      h('input', { type: 'text', ...VERBATIM, 'data-test': 'type-name', value: form.typed, oninput: event => { form.typed = event.target.value; draw(); } })),
     (form.error || form.isConflict) && h('div', { key: 'error', 'data-test': form.isConflict ? 'conflict' : 'form-error', made: node => node.scrollIntoView({ block: 'nearest' }) },
       form.isConflict ? note('bad', h('p', 'Someone else changed this while you were editing. Nothing was saved.'),
         button('Load their changes and keep mine', { 'data-test': 'merge', onclick: () => merge(form) })) : refused(form.error)),

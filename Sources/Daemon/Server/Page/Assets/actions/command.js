@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Writes the CLI command that is equivalent to an action.
 
-const quote = word => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll('\'', '\'\\\'\'')}'`);
+export const quote = word => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll('\'', '\'\\\'\'')}'`);
 const isWord = word => word !== undefined && word !== null && word !== false && word !== '';
 
 /** Shell syntax that must not be quoted, such as `raw('< password.txt')`. Never pass it a user's text. */
@@ -16,6 +16,11 @@ export const flags = values => Object.entries(values).flatMap(([name, value]) =>
 
 /** The `--namespace` flag, unless the object is in the default namespace. */
 export const inNamespace = object => (object?.namespace && object.namespace !== 'default' ? ['--namespace', object.namespace] : []);
+
+export const inChosenNamespace = (values, subject) => inNamespace({ namespace: values.namespace ?? subject?.namespace });
+
+/** The `command` of an action that takes only its subject's name and namespace. */
+export const commandOn = (...words) => (_, subject) => [...words, subject.name, inNamespace(subject)];
 
 /** Starts a further command on a new line. */
 export const then = raw('\nhivemind');

@@ -2,10 +2,10 @@
 // Draws the fields that schema.js describes.
 import { get } from '../base/api.js';
 import { draw, h, hides } from '../base/dom.js';
-import { all, known, need } from '../base/state.js';
+import { all, need, ownNamespace } from '../base/state.js';
 import { prose } from '../base/words.js';
 import { editorView } from '../widgets/editor.js';
-import { button, copy } from '../widgets/parts.js';
+import { button, copy, ICON_ONLY, VERBATIM } from '../widgets/parts.js';
 import { draftOf, rowOf } from './schema.js';
 
 const TEXT_FILE_BYTES_MAX = 4 << 20;
@@ -22,8 +22,8 @@ export function generatePassword() {
 
 /** The names of the existing objects of a kind, or of a list endpoint. */
 function namesOf(kind, form) {
-  const namespace = form.values.namespace ?? form.subject?.namespace ?? known.me.namespace ?? 'default';
-  if (kind === 'namespace') return [known.me.namespace ?? 'default', ...all('app').map(app => app.namespace)];
+  const namespace = form.values.namespace ?? form.subject?.namespace ?? ownNamespace();
+  if (kind === 'namespace') return [ownNamespace(), ...all('app').map(app => app.namespace)];
   const path = kind.startsWith('/') ? kind : `/v1/${kind}s`;
   const items = ['app', 'node', 'volume', 'cron'].includes(kind) ? all(kind) : need(`pick${path}`, () => get(path), { isLive: true }).value?.items ?? [];
   return items.filter(item => !item.namespace || item.namespace === namespace).map(item => item.name ?? item);
@@ -34,7 +34,7 @@ function optionsOf(field, form) {
   return (given ?? []).map(option => (Array.isArray(option) ? option : [option, option]));
 }
 
-const textInput = (value, set, props) => h('input', { type: 'text', autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off', value: value ?? '',
+const textInput = (value, set, props) => h('input', { type: 'text', ...VERBATIM, value: value ?? '',
   oninput: event => set(event.target.value), ...props });
 
 function select(field, value, set, props, form) {
@@ -66,7 +66,7 @@ function area(field, value, set, props, form, path) {
     }
   };
   return [field.language ? editorView({ value, onInput: set, language: field.language, rows: field.rows, marks: field.marks?.(form.values, form.subject), ...props })
-    : h('textarea.area', { autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off', rows: field.rows ?? 6, value: value ?? '', oninput: event => set(event.target.value), ...props }),
+    : h('textarea.area', { ...VERBATIM, rows: field.rows ?? 6, value: value ?? '', oninput: event => set(event.target.value), ...props }),
     field.upload && h('input', { type: 'file', 'aria-label': `Load ${field.label} from a file`, 'data-test': `${props['data-test']}-file`, onchange: load })];
 }
 
@@ -106,7 +106,7 @@ function rows(field, drafts, set, form, path) {
       isMap && textInput(row.name, text => change({ name: text }), { 'aria-label': `${label}: name`, placeholder: field.keyLabel ?? 'Name', class: 'mono', 'data-test': `${name}.${at}.key`, onpaste: paste(row) }),
       element.widget === 'object' ? h('div.form', { role: 'group', 'aria-label': label }, fieldsView(element.parts, row.draft, form, `${path}.${at}.`))
         : fieldView(element, row.draft, draft => change({ draft }), form, `${path}.${at}`, { 'aria-label': label, 'data-test': `${name}.${at}`, ...isMap && { placeholder: element.placeholder ?? 'Value' } }),
-      button(`Remove ${label}`, { icon: 'close', bare: true, kind: 'quiet', 'data-test': `${name}.${at}-remove`, onclick: event => {
+      button(`Remove ${label}`, { icon: 'close', ...ICON_ONLY, 'data-test': `${name}.${at}-remove`, onclick: event => {
         event.currentTarget.closest('fieldset').querySelector(':scope > button').focus();
         set(drafts.filter(other => other !== row));
       } }));

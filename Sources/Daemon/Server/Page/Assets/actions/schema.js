@@ -29,7 +29,7 @@ export async function operation(endpoint) {
 /** A part of the app schema, such as `service` or `mount`, for the `schema` of an action. */
 export const appSchema = name => async () => {
   const root = await load('/v1/schema/app');
-  return resolve(name ? root.$defs[name] : root, root);
+  return resolve(root.$defs[name], root);
 };
 
 // MARK: Units
@@ -87,7 +87,7 @@ const UNIT = /_(bytes|millis|seconds|milliseconds)$/;
 const ACRONYMS = /\b(acme|api|ca|cidr|cpu|dns|gpu|https?|id|ip|nfs|s3|ssh|tcp|tls|ttl|udp|url)(s?)\b/g;
 
 /** `memory_bytes` becomes `Memory`. */
-export const labelOf = key => key.split('.').at(-1).replace(UNIT, '').replaceAll(/[_-]/g, ' ')
+const labelOf = key => key.split('.').at(-1).replace(UNIT, '').replaceAll(/[_-]/g, ' ')
   .replace(ACRONYMS, (_, word, plural) => word.toUpperCase() + plural).replace(/^./, letter => letter.toUpperCase());
 
 function widgetOf(key, schema, given) {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // One app: how it is, what it says, what happened to it, and its settings.
-import { at, get } from '../base/api.js';
+import { get, getObject } from '../base/api.js';
 import { draw, h, icon } from '../base/dom.js';
-import { all, can, isRead, known, need, one, tasks } from '../base/state.js';
-import { answering, appState, bytes, hostText, imagesOf, needsLook, percent, plural, prose, readyText, shortImage, state, taskState, when } from '../base/words.js';
+import { all, can, isRead, keyOf, known, need, one, tasks } from '../base/state.js';
+import { answering, appState, bytes, capitalised, findService, hostText, imagesOf, needsLook, percent, plural, prose, readyText, replicaName, shortImage, state, taskState, when } from '../base/words.js';
 import { appFiles, volumeLink } from '../data/files.js';
 import { backupCell, riskOf, standbyOf } from '../data/risks.js';
 import { newConfig, newSecret } from '../data/secrets.js';
@@ -13,13 +13,13 @@ import { logView } from '../monitoring/logs.js';
 import { findingCard, logLink, timeline } from '../monitoring/timeline.js';
 import { appRoutes } from '../network/routes.js';
 import { appCharts, usage } from '../widgets/chart.js';
-import { button, empty, facts, note, refused, small, tabs, waiting, why } from '../widgets/parts.js';
+import { anchor, button, chipButton, chipGroup, empty, facts, goesTo, headerBar, ICON_ONLY, loadState, note, pageLink, small, tabs, waiting, why } from '../widgets/parts.js';
 import { buttons, loaded, onDemand } from '../widgets/views.js';
 import { addressOf, appLink, isDatabase, isOneShot, mainService, originOf, progress, remove, rename, restart, rollback, scale, start, stop } from './apps.js';
 import { autoscaling } from './autoscale.js';
 import { currentRelease, environments, releasesOf } from './environments.js';
 import { cronLink, newSchedule, runJob } from './jobs.js';
-import { replicaName, replicaView } from './replica.js';
+import { replicaView } from './replica.js';
 import { shellOf, shellView } from './shell.js';
 import { sizing } from './sizing.js';
 import { editService } from './update.js';
@@ -29,7 +29,7 @@ const canExec = () => can('POST /v1/sessions') && !known.me.without?.includes('e
 
 export function appView(namespace, name, tab = 'overview', more) {
   const app = one('app', `${namespace}/${name}`);
-  if (!app) return { title: name, body: isRead('app') ? empty(`App \`${name}\` was not found in namespace \`${namespace}\`.`, h('a', { href: '#/apps' }, 'All apps')) : waiting() };
+  if (!app) return { title: name, body: isRead('app') ? empty(`App \`${name}\` was not found in namespace \`${namespace}\`.`, anchor('#/apps', 'All apps')) : waiting() };
   const mine = tasks().of.get(`${namespace}/${name}`) ?? [];
   const task = tab === 'replica' && mine.find(other => other.id === more), isAlive = app.status !== 'deleting';
   const canEdit = isAlive && editService.allowed(app);
@@ -48,7 +48,7 @@ export function appView(namespace, name, tab = 'overview', more) {
   return {
     title: name, label: `App ${name}`,
     head: [state(appState(app)), namespace !== 'default' && h('span.dim', namespace), h('span.address', addressOf(app))],
-    tools: [buttons([start, restart, stop], app), remove.button(app, { bare: true, kind: 'quiet' })],
+    tools: [buttons([start, restart, stop], app), remove.button(app, ICON_ONLY)],
     tabs: [tabs(groups.map(([title, [[id]], badge]) => [id, title, href(id), badge]), pages[0][0], name),
       pages.length > 1 && tabs(pages.map(([id, title]) => [`to-${id}`, title, href(id)]), `to-${here}`, 'Pages of this tab')],
     body: body(), isFull: here === 'logs' || here === 'shell',
@@ -59,10 +59,10 @@ export function appView(namespace, name, tab = 'overview', more) {
 const partOf = (app, service) => ({ ...app, id: `${app.name}/${service.name}`, service: service.name });
 
 const serviceTools = (app, service) => app.services.length > 1 && !app.stopped && [start, restart, stop].map(each => each.button(partOf(app, service), {
-  label: `${each.description.label} ${service.name}`, bare: true, kind: 'quiet', 'data-test': `${each.description.test}-${service.name}` }));
+  label: `${each.description.label} ${service.name}`, ...ICON_ONLY, 'data-test': `${each.description.test}-${service.name}` }));
 
 const targets = new Map();
-const targetKey = (app, service) => `${app.namespace}/${app.name}/${service.name}`;
+const targetKey = (app, service) => `${keyOf(app)}/${service.name}`;
 // What was not sent is not meant any more.
 addEventListener('hashchange', () => targets.clear());
 
@@ -110,9 +110,9 @@ function databases(app) {
   const found = need(`databases/${app.namespace}`, () => get('/v1/databases', { namespace: app.namespace }), { stamp: `${app.name}/${app.version}/${app.status}`, every: 10_000 });
   const items = (found.value?.items ?? []).filter(item => item.app === app.name || secrets.includes(item.secret) || secrets.includes(item.app_secret));
   return items.length > 0 && h('section', { key: 'databases', 'data-test': 'app-databases' }, h('h3', 'Databases'), small(['Database', 'State', 'Host', 'Backups'], items.map(item => ({ key: item.name, cells: [
-    h('a', { href: `#/databases/${[app.namespace, item.name].map(encodeURIComponent).join('/')}` }, item.name),
-    state({ tone: databaseTones[item.status] ?? 'idle', word: item.status[0].toUpperCase() + item.status.slice(1) }), h('code', `${item.host}:${item.port}`),
-    item.backup || item.targets?.length ? plural((item.targets?.flatMap(target => target.backups) ?? item.backups).length, 'backup') : h('span.short-of', 'Not set up')] })), { label: 'Databases' }));
+    anchor(pageLink('databases', app.namespace, item.name), item.name),
+    state({ tone: databaseTones[item.status] ?? 'idle', word: capitalised(item.status) }), h('code', `${item.host}:${item.port}`),
+    item.backup || item.targets?.length ? plural((item.targets?.flatMap(target => target.backups) ?? item.backups).length, 'backup') : h('span.short-of', 'Not set up')] })), 'Databases'));
 }
 
 /** The schedules that have the settings of one of the app's services. */
@@ -120,13 +120,13 @@ function schedules(app) {
   const mine = all('cron').filter(cron => cron.namespace === app.namespace && cron.spec.service.labels?.['hivemind.run-of']?.startsWith(`${app.name}/`));
   const usable = app.services.filter(other => !isManaged(other)), service = mainService({ name: app.name, services: usable });
   const tools = service ? buttons([runJob, newSchedule], { namespace: app.namespace, from: `${app.name}/${service.name}` }, { kind: 'quiet' }).filter(Boolean) : [];
-  return mine.length + tools.length > 0 && h('section', { key: 'jobs', 'data-test': 'app-jobs' }, h('header.split', h('h3', 'Jobs'), h('div.tools', tools)),
-    mine.length ? small(['Schedule', 'Runs at', 'Next run'], mine.map(cron => ({ key: cron.name, cells: [h('a', { href: cronLink(cron) }, cron.name), h('code', cron.schedule), cron.paused ? 'Paused' : when(cron.next_at)] })), { label: 'Schedules' })
+  return mine.length + tools.length > 0 && h('section', { key: 'jobs', 'data-test': 'app-jobs' }, headerBar(h('h3', 'Jobs'), tools),
+    mine.length ? small(['Schedule', 'Runs at', 'Next run'], mine.map(cron => ({ key: cron.name, cells: [anchor(cronLink(cron), cron.name), h('code', cron.schedule), cron.paused ? 'Paused' : when(cron.next_at)] })), 'Schedules')
       : h('p.dim', 'A job runs a command with the settings of this app.'));
 }
 
 const iconLink = (href, name, title, sign) => h('a.icon-link', { href, 'aria-label': name, title }, icon(sign));
-const nodeLinks = some => [...new Set(some.map(task => task.node))].sort().slice(0, 3).map((node, index) => [index > 0 && ', ', h('a', { href: `#/nodes/${encodeURIComponent(node)}` }, node)]);
+const nodeLinks = some => [...new Set(some.map(task => task.node))].sort().slice(0, 3).map((node, index) => [index > 0 && ', ', anchor(pageLink('nodes', node), node)]);
 const taskLinks = (app, task, name) => [iconLink(appLink(app, 'logs', task.id), `Logs of ${name}`, 'Logs', 'logs'), canExec() && iconLink(appLink(app, 'shell', task.id), `Shell in ${name}`, 'Shell', 'shell')];
 
 function useCells(used, some) {
@@ -155,20 +155,20 @@ function services(app, mine, causes) {
     [state(taskState(task)), task.reason && !task.ready && !isExplained(task.service) && h('small', prose(task.reason.message))], nodeLinks([task]), ...useCells(used, [task]),
     h('span', { title: (task.incidents ?? []).map(incident => `${incident.at}: ${incident.reason?.message ?? incident.exit_code}`).join('\n') }, task.restarts), when(task.started_at ?? task.created_at),
     h('span.tools', taskLinks(app, task, `replica ${replicaName(task)}`))] }));
-  return h('section.services', { key: 'services', 'data-test': 'services' }, h('h3', 'Services'), small(['Service', 'State', 'Replicas', 'Nodes', 'CPU', 'Memory', ''], rows, { label: 'Services' }),
-    mine.length > 0 && h('details', { open: !isMany }, h('summary', { 'data-test': 'show-replicas' }, plural(mine.length, 'replica')), small(['#', 'State', 'Node', 'CPU', 'Memory', 'Restarts', 'Started', ''], replicaRows, { label: 'Replicas' })));
+  return h('section.services', { key: 'services', 'data-test': 'services' }, h('h3', 'Services'), small(['Service', 'State', 'Replicas', 'Nodes', 'CPU', 'Memory', ''], rows, 'Services'),
+    mine.length > 0 && h('details', { open: !isMany }, h('summary', { 'data-test': 'show-replicas' }, plural(mine.length, 'replica')), small(['#', 'State', 'Node', 'CPU', 'Memory', 'Restarts', 'Started', ''], replicaRows, 'Replicas')));
 }
 
 /** The volumes of a managed database appear as that database. */
 function volumes(app) {
   const mine = all('volume').filter(volume => volume.namespace === app.namespace && volume.used_by.includes(app.name) && riskOf(volume)?.kind !== 'database');
   return mine.length > 0 && h('section', { key: 'volumes', 'data-test': 'app-volumes' }, h('h3', 'Volumes'), small(['Volume', 'Node', 'Backup'], mine.map(volume => ({
-    key: volume.name, cells: [h('a', { href: volumeLink(volume) }, volume.name), [volume.node ? nodeLinks([volume]) : '–', standbyOf(volume) && h('small', `standby ${standbyOf(volume).status.node ?? 'pending'}`)], backupCell(volume)] })), { label: 'Volumes' }));
+    key: volume.name, cells: [anchor(volumeLink(volume), volume.name), [volume.node ? nodeLinks([volume]) : '–', standbyOf(volume) && h('small', `standby ${standbyOf(volume).status.node ?? 'pending'}`)], backupCell(volume)] })), 'Volumes'));
 }
 
 function overview(app, mine) {
   const isBad = needsLook(app) || app.status === 'deploying';
-  const reasons = need(`why/${app.namespace}/${app.name}`, () => get(at('why/app', app), { namespace: app.namespace }), { every: isBad ? 5000 : 30_000, stamp: `${app.status}/${app.rollout?.id}/${app.rollout?.state}` }).value;
+  const reasons = need(`why/${keyOf(app)}`, () => getObject('why/app', app), { every: isBad ? 5000 : 30_000, stamp: `${app.status}/${app.rollout?.id}/${app.rollout?.state}` }).value;
   // The progress of the rollout already shows what it waits for.
   const causes = (reasons?.findings ?? []).filter(cause => (isBad || cause.severity !== 'note') && cause.message !== app.rollout?.waits_for?.message)
     .sort((a, b) => (b.code === 'node_down') - (a.code === 'node_down'));
@@ -199,14 +199,14 @@ function logs(app, mine, task) {
 }
 
 function history(app) {
-  const found = need(`timeline/${app.namespace}/${app.name}`, () => get('/v1/timeline', { app: app.name, namespace: app.namespace, limit: 200 }), { every: 8000 });
+  const found = need(`timeline/${keyOf(app)}`, () => get('/v1/timeline', { app: app.name, namespace: app.namespace, limit: 200 }), { every: 8000 });
   return h('div.pad', loaded(found, ({ items }) => (items.length ? timeline(items, true) : empty('No events yet.'))));
 }
 
 function releases(app) {
   const found = releasesOf(app), items = found.value?.items ?? [], current = currentRelease(items);
   const words = { running: ['busy', 'In progress'], succeeded: ['good', 'Succeeded'], failed: ['bad', 'Failed'], rolled_back: ['warn', 'Rolled back'], superseded: ['idle', 'Superseded'] };
-  return h('div.pad', refused(found.error), !found.value && !found.error && waiting(), h('ol.releases', items.map(release => {
+  return h('div.pad', loadState(found), h('ol.releases', items.map(release => {
     const taken = release.state === 'rolled_back' && release.reason?.code === 'stopped';
     const [tone, word] = taken ? ['idle', 'Aborted'] : words[release.state] ?? ['idle', ''];
     return h('li', { key: release.release, class: release === current ? 'current' : '', 'data-test': `release-${release.release}` },
@@ -220,10 +220,9 @@ function releases(app) {
 }
 
 function settings(app, chosen) {
-  const service = app.services.find(other => other.name === chosen) ?? mainService(app), place = { namespace: app.namespace };
+  const service = findService(app, chosen) ?? mainService(app), place = { namespace: app.namespace };
   return h('div.pad.settings', !isLone(app) && gitNotice(app),
-    h('div.split', h('div.chips', { role: 'group', 'aria-label': 'Service' }, app.services.length > 1 && app.services.map(other => h('button.chip', {
-      key: other.name, type: 'button', 'aria-pressed': String(other === service), 'data-test': `service-${other.name}`, onclick: () => { location.hash = appLink(app, 'settings', other.name); } }, other.name))),
+    h('div.split', chipGroup('Service', app.services.length > 1 && app.services.map(other => chipButton(other === service, { key: other.name, 'data-test': `service-${other.name}`, onclick: goesTo(appLink(app, 'settings', other.name)) }, other.name))),
     h('div.tools', buttons([newSecret, newConfig], place, { kind: 'quiet' }))),
     service && editService.inline(partOf(app, service)));
 }

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // The list of apps, and what one may do with each.
-import { action, flags, inNamespace } from '../actions/action.js';
-import { at, get } from '../base/api.js';
+import { action, addition, commandOn, deletion, flags, inNamespace, ownName } from '../actions/action.js';
+import { get, getObject } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { all, can, forget, isRead, keep, keyOf, need } from '../base/state.js';
-import { answering, appState, expected, hostText, imagesOf, needsLook, plural, readyText, shortImage, state, when } from '../base/words.js';
+import { answering, appState, capitalised, expected, findService, hostText, imagesOf, needsLook, plural, readyText, shortImage, state, when } from '../base/words.js';
 import { gitNotice, planView } from '../deploy/plan.js';
-import { button, empty, facts, link, note, overtaken, why } from '../widgets/parts.js';
-import { isNarrow, table } from '../widgets/table.js';
+import { anchor, barFill, button, empty, facts, goesTo, link, namespaceTag, note, overtaken, pageLink, why } from '../widgets/parts.js';
+import { isNarrow, linkColumn, table } from '../widgets/table.js';
 import { buttons, live } from '../widgets/views.js';
 
-export const appLink = (app, ...rest) => `#/apps/${[app.namespace ?? 'default', app.name, ...rest].map(encodeURIComponent).join('/')}`;
+export const appLink = (app, ...rest) => pageLink('apps', app.namespace ?? 'default', app.name, ...rest);
+export const appAnchor = app => anchor(appLink(app), app.name);
+export const appLinks = apps => apps.map((app, index) => [index > 0 && ', ', appAnchor(app)]);
+export const appsByName = (names, namespace) => (names.length ? appLinks(names.map(name => ({ name, namespace }))) : h('span.dim', 'none'));
 
 /** By container port, as in the CLI. */
 const usualSchemes = { 80: 'http', 3000: 'http', 8000: 'http', 8080: 'http', 443: 'https', 8443: 'https' };
@@ -21,7 +24,7 @@ const nodeHost = () => (['127.0.0.1', 'localhost'].includes(location.hostname) &
 /** The URL of a published port, if it probably serves HTTP. A database port has none. */
 export function portURL(app, port) {
   if (!port.host_port || port.protocol !== 'tcp') return null;
-  const check = app.services.find(service => service.name === port.service)?.spec.health?.http;
+  const check = findService(app, port.service)?.spec.health?.http;
   // A check without a port uses the first published one.
   const first = app.ports.find(other => other.service === port.service && other.protocol === 'tcp');
   const scheme = check && (check.port ?? first.container_port) === port.container_port ? (check.https ? 'https' : 'http') : usualSchemes[port.container_port];
@@ -103,7 +106,7 @@ const kept = message => (app, values, subject) => {
 
 /** With a `service` in the subject, these three apply to that service alone. */
 const targetOf = app => app.service ?? app.name;
-const isStopped = app => app.stopped || app.services.find(service => service.name === app.service)?.stopped;
+const isStopped = app => app.stopped || findService(app, app.service)?.stopped;
 const lifecycle = verb => ({
   test: verb, endpoint: `POST /v1/apps/{name}/${verb}`, query: (_, app) => ({ service: app.service }),
   command: (_, app) => ['app', verb, app.name, flags({ service: app.service }), inNamespace(app)],
@@ -126,12 +129,12 @@ export const stop = action({ ...lifecycle('stop'), label: 'Stop', title: app => 
 export const scale = action({
   label: 'Scale', test: 'scale', kind: 'primary', endpoint: 'POST /v1/apps/{name}/scale', when: app => isAlive(app) && !app.stopped,
   async run({ service, expected: wanted }, app, request) {
-    const now = wanted !== undefined && await get(at('apps', app), { namespace: app.namespace });
-    if (now && now.services.find(other => other.name === service)?.replicas.desired !== wanted) throw overtaken(service);
+    const now = wanted !== undefined && await getObject('apps', app);
+    if (now && findService(now, service)?.replicas.desired !== wanted) throw overtaken(service);
     return request();
   },
   done: kept((app, { service, replicas }, after) => {
-    const before = app.services.find(other => other.name === service), text = `Scaling \`${service}\` to ${plural(replicas, 'replica')}.`;
+    const before = findService(app, service), text = `Scaling \`${service}\` to ${plural(replicas, 'replica')}.`;
     // A service that was scaled to zero while idle returns to zero automatically.
     if (before.reason && !before.replicas.desired) return text;
     return { text, action: 'Undo', run: () => scale.run(after, { service, replicas: before.replicas.desired, expected: replicas }) };
@@ -153,8 +156,8 @@ export const rollback = action({
 });
 
 const rolloutStep = (step, message, more) => action({
-  label: step[0].toUpperCase() + step.slice(1), test: step, endpoint: 'POST /v1/apps/{name}/rollout', body: () => ({ step }), done: kept(() => message),
-  command: (_, app) => ['rollout', step, app.name, inNamespace(app)], ...more });
+  label: capitalised(step), test: step, endpoint: 'POST /v1/apps/{name}/rollout', body: () => ({ step }), done: kept(() => message),
+  command: commandOn('rollout', step), ...more });
 
 export const rolloutSteps = [
   rolloutStep('promote', 'Promoting the release to all replicas.', { icon: 'check', kind: 'primary', when: app => app.rollout.rest === 'canary' }),
@@ -174,7 +177,7 @@ export function progress(app) {
   }
   if (rollout.state !== 'running') return null;
   return h('section', { 'aria-label': 'Release', 'data-test': 'rollout' }, h('div.progress', { role: 'progressbar', 'aria-valuemax': rollout.total, 'aria-valuenow': rollout.updated, 'aria-label': 'Release' },
-    h('i', { style: { width: `${rollout.total ? rollout.updated / rollout.total * 100 : 0}%` } }), h('span', `Release ${rollout.release}: ${rollout.updated} of ${plural(rollout.total, 'replica')} updated`)),
+    barFill(rollout.total ? rollout.updated / rollout.total * 100 : 0), h('span', `Release ${rollout.release}: ${rollout.updated} of ${plural(rollout.total, 'replica')} updated`)),
   rollout.rest === 'canary' && h('p', 'The canary is healthy. Promote it to update the other replicas.'), rollout.rest === 'paused' && h('p', 'The rollout is paused.'), why(rollout.waits_for, 'busy'),
   h('div.tools', buttons(rolloutSteps, app)));
 }
@@ -200,31 +203,31 @@ const deletedParts = ({ changes }) => facts(Object.entries(partNames).map(([kind
 }));
 
 export const remove = action({
-  label: 'Delete', title: app => `Delete app ${app.name}?`, submit: 'Delete', icon: 'delete', test: 'delete', endpoint: 'DELETE /v1/apps/{name}', when: isAlive, confirm: app => app.name,
+  ...deletion, title: app => `Delete app ${app.name}?`, submit: 'Delete', endpoint: 'DELETE /v1/apps/{name}', when: isAlive, confirm: ownName,
   loses: 'The app\'s replicas, releases and logs are deleted, and the backup schedules that it declares end. Its volumes are kept.', preview: deletedParts,
   done(_, __, app) {
     location.hash = '#/apps';
-    return { text: `Deleting \`${app.name}\`.`, ...can('GET /v1/cluster/backup') && { action: 'Deleted apps', run: () => { location.hash = '#/deleted'; } } };
+    return { text: `Deleting \`${app.name}\`.`, ...can('GET /v1/cluster/backup') && { action: 'Deleted apps', run: goesTo('#/deleted') } };
   },
-  command: (_, app) => ['app', 'delete', app.name, inNamespace(app)],
+  command: commandOn('app', 'delete'),
 });
 
-const newApp = test => can('PUT /v1/apps/{name}') && button('New app', { icon: 'plus', kind: 'primary', 'data-test': test, onclick: () => { location.hash = '#/new'; } });
+export const newApp = test => can('PUT /v1/apps/{name}') && button('New app', { ...addition, 'data-test': test, onclick: goesTo('#/new') });
 
 export function appList() {
   return table({
-    id: 'apps', label: 'Apps', items: groups().rows, isRead: isRead('app'), keyOf, href: app => appLink(app),
+    id: 'apps', label: 'Apps', items: groups().rows, isRead: isRead('app'), keyOf, href: appLink,
     stamp: origins(), words: app => [app.name, ...environmentsOf(app).flatMap(one => [one.namespace, ...originOf(one).domains.map(route => route.domain), originOf(one).commit]), appState(app).word, ...app.ports.map(port => String(port.host_port ?? '')), ...app.services.flatMap(service => [service.name, service.image])],
-    chips: [{ id: '', name: 'All' }, { id: 'look', name: 'Needs attention', fits: inAny(needsLook) }, { id: 'busy', name: 'In progress', fits: inAny(app => appState(app).tone === 'busy') }, { id: 'idle', name: 'Stopped', fits: inAny(app => app.stopped) }, { id: 'asleep', name: 'Scaled to zero', fits: inAny(app => app.asleep) }],
+    chips: [{ id: 'look', name: 'Needs attention', fits: inAny(needsLook) }, { id: 'busy', name: 'In progress', fits: inAny(app => appState(app).tone === 'busy') }, { id: 'idle', name: 'Stopped', fits: inAny(app => app.stopped) }, { id: 'asleep', name: 'Scaled to zero', fits: inAny(app => app.asleep) }],
     columns: [
-      { id: 'name', name: 'Name', width: 'minmax(140px, 1.3fr)', narrow: 'minmax(0, 1fr)', by: app => app.name, cell: app => [h('a', { href: appLink(app) }, app.name), app.namespace !== 'default' ? h('small', app.namespace) : isNarrow.matches && h('small', originOf(app).domains[0]?.domain)] },
+      linkColumn(appLink, { width: 'minmax(140px, 1.3fr)', cell: app => [appAnchor(app), namespaceTag(app) || isNarrow.matches && h('small', originOf(app).domains[0]?.domain)] }),
       { id: 'state', name: 'State', width: '130px', narrow: '112px', by: app => ['bad', 'warn', 'busy', 'good', 'idle'].indexOf(appState(app).tone), cell: app => state(appState(app)) },
       { id: 'replicas', name: 'Replicas', width: '90px', narrow: '56px', class: 'number', by: app => expected(app.replicas), cell: app => h('span', { class: app.replicas.ready < expected(app.replicas) && !app.stopped ? 'short-of' : '', title: answering(app.replicas) }, readyText(app.replicas)) },
       { id: 'address', name: 'Address', width: 'minmax(120px, 2fr)', by: app => originOf(app).domains[0]?.domain ?? `~${app.ports[0]?.host_port ?? ''}`, cell: addressOf },
       { id: 'version', name: 'Version', width: 'minmax(120px, 2fr)', by: app => originOf(app).commit ?? app.image, cell: versionCell },
-      { id: 'changed', name: 'Updated', width: '110px', by: app => app.updated_at, cell: app => when(app.updated_at) },
+      { id: 'changed', name: 'Updated', width: '110px', by: app => app.updated_at, format: when },
     ],
-    tools: [button('Helm releases', { 'data-test': 'helm', onclick: () => { location.hash = '#/helm'; } }), newApp('deploy')],
-    none: empty('No apps yet.', h('p.dim', 'Deploy a git repository, a Compose file, an image or a template.'), newApp(), can('GET /v1/cluster/backup') && h('a', { href: '#/deleted' }, 'Bring back a deleted app')),
+    tools: [button('Helm releases', { 'data-test': 'helm', onclick: goesTo('#/helm') }), newApp('deploy')],
+    none: empty('No apps yet.', h('p.dim', 'Deploy a git repository, a Compose file, an image or a template.'), newApp(), can('GET /v1/cluster/backup') && anchor('#/deleted', 'Bring back a deleted app')),
   });
 }

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // Services whose replicas follow what they use.
 import { action, flags, inNamespace, millisecondsText } from '../actions/action.js';
-import { at, get } from '../base/api.js';
+import { getObject } from '../base/api.js';
 import { h } from '../base/dom.js';
-import { need } from '../base/state.js';
+import { keyOf, need } from '../base/state.js';
 import { plural, prose, span } from '../base/words.js';
 import { refused } from '../widgets/parts.js';
 import { buttons } from '../widgets/views.js';
 import { join, ownHints } from './spec.js';
 
-const key = app => `autoscale/${app.namespace}/${app.name}`;
+const key = app => `autoscale/${keyOf(app)}`;
 const lineOf = words => (words?.length === 3 && words[1] === '-c' ? words[2] : join(words) || undefined);
 const ruleOf = (subject, current) => current?.items.find(rule => rule.service === subject.service);
 
@@ -52,7 +52,7 @@ const follows = rule => [rule.cpu_percent && `${rule.cpu_percent} % CPU`, rule.m
 
 /** A part of the app's view. */
 export function autoscaling(app) {
-  const found = need(key(app), () => get(at('apps', app, 'autoscale'), { namespace: app.namespace }), { stamp: app.version, every: 15_000 }), rules = found.value?.items ?? [];
+  const found = need(key(app), () => getObject('apps', app, 'autoscale'), { stamp: app.version, every: 15_000 }), rules = found.value?.items ?? [];
   const free = app.services.filter(service => service.spec.mode !== 'global' && !rules.some(rule => rule.service === service.name)).map(service => service.name);
   if (!found.value) return refused(found.error);
   const adding = enable.button({ ...app, free });

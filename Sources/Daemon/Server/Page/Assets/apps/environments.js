@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // The environments of an app side by side, and the promotion of images between them.
 import { action } from '../actions/action.js';
-import { at, get } from '../base/api.js';
+import { getObject } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { keep, keyOf, need } from '../base/state.js';
 import { appState, readyText, state } from '../base/words.js';
 import { gitNotice, planView } from '../deploy/plan.js';
 import { addressOf, appLink, environmentsOf, originOf, releaseOf } from './apps.js';
 
-export const releasesOf = app => need(`releases/${keyOf(app)}`, () => get(at('apps', app, 'releases'), { namespace: app.namespace, consistency: 'local' }), { stamp: `${app.version}${app.rollout?.state}` });
+export const releasesOf = app => need(`releases/${keyOf(app)}`, () => getObject('apps', app, 'releases', { consistency: 'local' }), { stamp: `${app.version}${app.rollout?.state}` });
 
 /** The API marks the newest release as current even if the app was rolled back from it. */
 export const currentRelease = items => (items[0]?.state === 'rolled_back' ? items.find(release => release.state === 'succeeded') : items.find(release => release.current));

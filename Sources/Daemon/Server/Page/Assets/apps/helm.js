@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Helm releases with their history, objects and actions. Values and manifests may contain secrets, so only the CLI shows them.
-import { action, flags, inNamespace } from '../actions/action.js';
+import { action, addition, commandOn, flags, inNamespace, inOwnNamespace, ownName } from '../actions/action.js';
 import { at, get } from '../base/api.js';
 import { h } from '../base/dom.js';
-import { known, need } from '../base/state.js';
+import { keyOf, known, need } from '../base/state.js';
 import { state, when } from '../base/words.js';
-import { empty, facts, refused, small, waiting } from '../widgets/parts.js';
+import { anchor, empty, facts, goesTo, headerBar, loadState, objectLink, refused, small, waiting } from '../widgets/parts.js';
 import { buttons } from '../widgets/views.js';
 
 const tones = { deployed: 'good', failed: 'bad', superseded: 'idle', uninstalled: 'idle' };
 const status = word => state({ tone: tones[word] ?? 'busy', word });
-const link = (view, object) => h('a', { href: `#/${view}/${encodeURIComponent(object.namespace)}/${encodeURIComponent(object.name)}` }, object.name);
+const link = (view, object) => anchor(objectLink(view, object), object.name);
 const views = { app: 'apps', schedule: 'schedules', secret: 'secrets', config: 'configs', route: 'routes' };
 
 /** In Base64 it must fit into a request of 4 MiB. */
@@ -44,9 +44,9 @@ const chartForm = (verb, first, last) => ({
     verb === 'upgrade' && (values.reset_values ? '--reset-values' : '--reset-then-reuse-values')],
 });
 
-const install = action({ label: 'Install a chart', submit: 'Install', icon: 'plus', kind: 'primary', test: 'helm-install',
+const install = action({ label: 'Install a chart', submit: 'Install', ...addition, test: 'helm-install',
   ...chartForm('install', { name: 'Release name', namespace: { label: 'Namespace', pick: 'namespace' } }),
-  values: () => ({ namespace: known.me.namespace ?? 'default' }) });
+  values: inOwnNamespace });
 
 const upgrade = action({ label: 'Upgrade', title: release => `Upgrade ${release.name}`, test: 'helm-upgrade', when: release => release.status !== 'uninstalled',
   ...chartForm('upgrade', {}, { reset_values: { label: 'Discard the previous values', hint: 'Otherwise the values above are added to them.' } }) });
@@ -64,16 +64,16 @@ const rollBack = action({ ...helmRun, label: 'Roll back', title: release => `Rol
   example: { subject: { name: 'shop', history: [{ revision: 1, status: 'superseded', chart: { name: 'shop', version: '1' }, description: '' }] } } });
 
 const uninstall = action({ ...helmRun, label: 'Uninstall', title: release => `Uninstall ${release.name}?`, test: 'helm-uninstall', wide: false, result: undefined,
-  loses: 'The apps, the other objects and the history of the release are deleted. Volumes stay.', confirm: release => release.name,
-  body: () => ({ action: 'uninstall' }), done: () => { location.hash = '#/helm'; },
-  command: (_, release) => ['helm', 'uninstall', release.name, inNamespace(release)] });
+  loses: 'The apps, the other objects and the history of the release are deleted. Volumes stay.', confirm: ownName,
+  body: () => ({ action: 'uninstall' }), done: goesTo('#/helm'),
+  command: commandOn('helm', 'uninstall') });
 
 export function releaseList() {
   const found = need('helm', () => get('/v1/helm-releases'), { every: 5000 });
-  const rows = found.value?.items.map(release => ({ key: `${release.namespace}/${release.name}`, 'data-test': 'release',
+  const rows = found.value?.items.map(release => ({ key: keyOf(release), 'data-test': 'release',
     cells: [link('helm', release), release.namespace, status(release.status), String(release.revision), release.chart, release.app_version, when(release.updated_at)] }));
-  return h('div.page', h('header.split', h('h1', 'Helm releases'), h('div.tools', buttons([install]))), refused(found.error), !rows && !found.error && waiting(),
-    rows && (rows.length ? small(['Name', 'Namespace', 'Status', 'Revision', 'Chart', 'App version', 'Updated'], rows, { label: 'Helm releases' })
+  return h('div.page', headerBar(h('h1', 'Helm releases'), buttons([install])), loadState(found),
+    rows && (rows.length ? small(['Name', 'Namespace', 'Status', 'Revision', 'Chart', 'App version', 'Updated'], rows, 'Helm releases')
       : empty('No Helm releases.')));
 }
 
@@ -88,6 +88,6 @@ export function releaseView(namespace, name) {
     cells: [object.kind, views[object.kind] ? link(views[object.kind], object) : object.name, object.keep ? 'kept' : 'deleted'] }));
   return { title: name, head: status(release.status), tools: buttons([upgrade, rollBack, uninstall], release), body: h('div.pad',
     facts([['Namespace', namespace], ['Chart', release.chart], ['App version', release.app_version || undefined], release.operation && ['In progress', `${release.operation.action} by ${release.operation.by}`]]),
-    h('h3', 'History'), small(['Revision', 'Status', 'Chart', 'Updated', 'By', 'Description'], history, { label: 'History' }),
-    objects.length > 0 && [h('h3', 'Objects'), small(['Kind', 'Name', 'At uninstall'], objects, { label: 'Objects' })]) };
+    h('h3', 'History'), small(['Revision', 'Status', 'Chart', 'Updated', 'By', 'Description'], history, 'History'),
+    objects.length > 0 && [h('h3', 'Objects'), small(['Kind', 'Name', 'At uninstall'], objects, 'Objects')]) };
 }

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 // Work that ends: jobs, and the schedules that make them.
-import { action, appSchema, flags, inNamespace, millisecondsText } from '../actions/action.js';
+import { action, addition, appSchema, commandOn, deletion, flags, inChosenNamespace, inNamespace, millisecondsText, ownName } from '../actions/action.js';
 import { at, get } from '../base/api.js';
 import { h } from '../base/dom.js';
-import { all, forget, isRead, keep, need, one } from '../base/state.js';
-import { ago, jobState, plural, prose, shortImage, span, state, when } from '../base/words.js';
+import { all, forget, isRead, keep, keyOf, need, one } from '../base/state.js';
+import { ago, jobState, plural, shortImage, span, state, when } from '../base/words.js';
 import { namespaceField } from '../data/secrets.js';
 import { logView } from '../monitoring/logs.js';
-import { empty, facts, note, small, waiting, why } from '../widgets/parts.js';
-import { table } from '../widgets/table.js';
-import { buttons } from '../widgets/views.js';
+import { anchor, barFill, empty, facts, ICON_ONLY, objectLink, pageLink, proseNote, small, why } from '../widgets/parts.js';
+import { linkColumn, table } from '../widgets/table.js';
+import { buttons, notFound } from '../widgets/views.js';
 import { join, ownHints, serviceFields, serviceFlags, toSpec, valuesOf } from './spec.js';
 import { namespaceOf, serviceOptions } from './update.js';
 
-export const jobLink = (job, ...rest) => `#/jobs/${[job.namespace, job.id, ...rest].map(encodeURIComponent).join('/')}`;
-export const cronLink = cron => `#/schedules/${encodeURIComponent(cron.namespace)}/${encodeURIComponent(cron.name)}`;
+export const jobLink = (job, ...rest) => pageLink('jobs', job.namespace, job.id, ...rest);
+export const cronLink = cron => objectLink('schedules', cron);
 const idOf = job => `${job.namespace}/${job.id}`;
 const isOver = job => !['queued', 'running'].includes(job.state);
 /** It is there as long as its model is. */
@@ -61,7 +61,7 @@ const jobOf = (values, name) => ({ ...Object.fromEntries(OPTIONS.map(key => [key
 /** The last words of `job run` and `cron create`. These have no flags that remove a setting of `--from`. */
 function jobWords(values, subject) {
   const spec = toSpec(values), changes = serviceFlags(spec, values.base), from = !changes.removed.length && values.from, { set, command } = from ? changes : serviceFlags(spec);
-  return [inNamespace({ namespace: values.namespace ?? subject?.namespace }), flags({ from, retries: values.retries || undefined, 'retry-pause': millisecondsText(values.retry_pause_milliseconds),
+  return [inChosenNamespace(values, subject), flags({ from, retries: values.retries || undefined, 'retry-pause': millisecondsText(values.retry_pause_milliseconds),
     deadline: millisecondsText(values.deadline_milliseconds), parallel: values.parallel, priority: values.priority || undefined, after: values.after, borrow: values.borrow, 'progress-file': values.progress_file }), set, command];
 }
 
@@ -71,7 +71,7 @@ const showJob = message => job => {
   return `${message} \`${job.id}\`.`;
 };
 
-const jobForm = { formTest: 'job-form', wide: true, icon: 'plus', kind: 'primary', schema: appSchema('service') };
+const jobForm = { formTest: 'job-form', wide: true, ...addition, schema: appSchema('service') };
 const exampleJob = { name: 'report', image: 'shop:1', command: 'sh -c "echo done"', retries: 2, deadline_milliseconds: 60_000, mounts: [{ source: 'data', target: '/data' }], secrets: [{ name: 'key' }] };
 
 export const runJob = action({
@@ -102,8 +102,8 @@ const cronForm = {
 export const newSchedule = action({ ...cronForm, label: 'New schedule', submit: 'Create', test: 'new-schedule', creates: true, values: newValues, example: { values: exampleJob },
   fields: subject => ({ ...newFields(subject, 'backup', newSchedule.open), ...scheduleFields, ...serviceFields({ isJob: true }), ...jobFields, ...windowField }) });
 
-const originOf = ({ spec: { service } }) => service.labels?.['hivemind.run-of'];
-const declaration = cron => cron.spec?.service.labels?.['hivemind.declared'] && `The app \`${originOf(cron)?.split('/')[0]}\` declares this schedule. Change it in the app's Compose file, or the declaration replaces your change.`;
+const appOf = ({ spec: { service } }) => service.labels?.['hivemind.run-of']?.split('/')[0];
+const declaration = cron => cron.spec?.service.labels?.['hivemind.declared'] && `The app \`${appOf(cron)}\` declares this schedule. Change it in the app's Compose file, or the declaration replaces your change.`;
 const exampleCron = { name: 'report', namespace: 'default', schedule: '@daily', zone: 'UTC', overlap: 'wait', spec: { service: { name: 'report', image: 'shop:1' } } };
 
 const editSchedule = action({
@@ -132,7 +132,7 @@ export const retry = action({ ...retrying, label: 'Run again', icon: 'restart', 
 const retryWith = action({ ...retrying, label: 'Run with changes', submit: 'Run', test: 'retry-with', fields: parameters, when: job => isOver(job) && !isInstallation(job) });
 
 const deleteJob = action({
-  label: 'Delete', title: job => `Delete ${job.id}?`, icon: 'delete', test: 'delete', endpoint: 'DELETE /v1/jobs/{name}', path: byID, when: job => isOver(job) && !isInstallation(job),
+  ...deletion, title: job => `Delete ${job.id}?`, endpoint: 'DELETE /v1/jobs/{name}', path: byID, when: job => isOver(job) && !isInstallation(job),
   loses: 'The job, its output and its results are deleted.',
   done(_, __, job) {
     forget('job', idOf(job));
@@ -152,18 +152,18 @@ const pausing = (verb, label, icon) => action({
     keep('cron', cron);
     return `Schedule ${verb}d.`;
   },
-  command: (_, cron) => ['cron', verb, cron.name, inNamespace(cron)],
+  command: commandOn('cron', verb),
 });
 const pause = pausing('pause', 'Pause', 'pause'), resume = pausing('resume', 'Resume', 'play');
 
 const deleteSchedule = action({
-  label: 'Delete', title: cron => `Delete schedule ${cron.name}?`, icon: 'delete', test: 'delete', endpoint: 'DELETE /v1/crons/{name}', confirm: cron => cron.name,
+  ...deletion, title: cron => `Delete schedule ${cron.name}?`, endpoint: 'DELETE /v1/crons/{name}', confirm: ownName,
   loses: 'The schedule and its settings are deleted, and it no longer starts jobs. Its past jobs are kept.',
   done(_, __, cron) {
-    forget('cron', `${cron.namespace}/${cron.name}`);
+    forget('cron', keyOf(cron));
     location.hash = '#/schedules';
   },
-  command: (_, cron) => ['cron', 'delete', cron.name, inNamespace(cron)],
+  command: commandOn('cron', 'delete'),
 });
 
 // MARK: Views
@@ -171,9 +171,9 @@ const deleteSchedule = action({
 const listed = (label, texts) => texts?.length > 0 && [label, texts.join(', ')];
 
 function serviceFacts(owner) {
-  const { service } = owner.spec, origin = originOf(owner)?.split('/')[0];
+  const { service } = owner.spec, origin = appOf(owner);
   return [['Image', h('code', shortImage(service.image))], service.command && ['Command', h('code', join(service.command))],
-    origin && ['Settings of', h('a', { href: `#/apps/${[owner.namespace, origin].map(encodeURIComponent).join('/')}` }, origin)],
+    origin && ['Settings of', anchor(pageLink('apps', owner.namespace, origin), origin)],
     listed('Variables', Object.keys(service.environment ?? {}).sort()), listed('Secrets', service.secrets?.map(file => file.name)), listed('Configs', service.configs?.map(file => file.name)),
     listed('Volumes', service.mounts?.map(mount => `${mount.source ?? 'tmpfs'} at ${mount.target}`))];
 }
@@ -186,13 +186,12 @@ function results(job) {
 
 /** One builder serves the builds of all of a user's apps. */
 export const isBuilder = job => Boolean(job.spec.service.labels?.['hivemind.build-cache']);
-const appOf = owner => originOf(owner)?.split('/')[0];
 const appColumn = { id: 'app', name: 'App', width: 'minmax(90px, 1fr)', by: owner => appOf(owner) ?? '~',
-  cell: owner => (appOf(owner) ? h('a', { href: `#/apps/${[owner.namespace, appOf(owner)].map(encodeURIComponent).join('/')}` }, appOf(owner)) : isBuilder(owner) && h('span.dim', 'image builds')) };
+  cell: owner => (appOf(owner) ? anchor(pageLink('apps', owner.namespace, appOf(owner)), appOf(owner)) : isBuilder(owner) && h('span.dim', 'image builds')) };
 const copies = job => `${job.copies.completed} / ${job.copies.total}`;
 const took = job => (job.started_at ? span((new Date(job.ended_at ?? Date.now()) - new Date(job.started_at)) / 1000) : '–');
 const bar = job => job.state === 'running' && job.progress !== null && job.progress !== undefined
-  && h('span.bar-of', { title: job.progress_text ?? '' }, h('i', { style: { width: `${job.progress}%` } }), h('b', `${job.progress} %`));
+  && h('span.bar-of', { title: job.progress_text ?? '' }, barFill(job.progress), h('b', `${job.progress} %`));
 
 /** Shows the progress that the job reports, or else the share of its copies that have completed. It spins if a running job has neither. */
 function ring(job) {
@@ -212,15 +211,15 @@ export function jobList() {
   return table({
     id: 'jobs', label: 'Jobs', items: all('job'), isRead: isRead('job'), keyOf: idOf, href: jobLink, card, sort: 'made', down: true,
     words: job => [job.id, job.namespace, appOf(job), job.cron, job.state, job.spec.service.image],
-    chips: [{ id: '', name: 'All' }, { id: 'run', name: 'Active', fits: job => !isOver(job) }, { id: 'failed', name: 'Failed', fits: job => job.state === 'failed' }],
+    chips: [{ id: 'run', name: 'Active', fits: job => !isOver(job) }, { id: 'failed', name: 'Failed', fits: job => job.state === 'failed' }],
     columns: [
-      { id: 'name', name: 'Job', width: 'minmax(140px, 2fr)', narrow: 'minmax(0, 1fr)', by: job => job.id, cell: job => [h('a', { href: jobLink(job) }, job.id), job.namespace !== 'default' && h('small', job.namespace)] },
+      linkColumn(jobLink, { name: 'Job', by: job => job.id }),
       appColumn,
       { id: 'state', name: 'State', width: 'minmax(130px, 1fr)', narrow: '120px', by: job => job.state, cell: job => bar(job) || state(jobState(job)) },
       { id: 'copies', name: 'Completed', width: '80px', class: 'number', by: job => job.copies.completed, cell: copies },
-      { id: 'cron', name: 'Schedule', width: 'minmax(90px, 1fr)', by: job => job.cron, cell: job => (job.cron ? h('a', { href: cronLink({ namespace: job.namespace, name: job.cron }) }, job.cron) : '') },
+      { id: 'cron', name: 'Schedule', width: 'minmax(90px, 1fr)', by: job => job.cron, cell: job => (job.cron ? anchor(cronLink({ namespace: job.namespace, name: job.cron }), job.cron) : '') },
       { id: 'took', name: 'Duration', width: '90px', class: 'number', by: job => new Date(job.ended_at ?? Date.now()) - new Date(job.started_at ?? Date.now()), cell: took },
-      { id: 'made', name: 'Created', width: '110px', narrow: '84px', by: job => job.created_at, cell: job => when(job.created_at) },
+      { id: 'made', name: 'Created', width: '110px', narrow: '84px', by: job => job.created_at, format: when },
     ],
     tools: runJob.button(), none: empty('No jobs yet. A job runs a command once, such as a migration.', runJob.button()),
   });
@@ -228,12 +227,12 @@ export function jobList() {
 
 export function cronList() {
   return table({
-    id: 'schedules', label: 'Schedules', items: all('cron'), isRead: isRead('cron'), keyOf: cron => `${cron.namespace}/${cron.name}`, href: cronLink,
+    id: 'schedules', label: 'Schedules', items: all('cron'), isRead: isRead('cron'), keyOf, href: cronLink,
     words: cron => [cron.name, cron.namespace, cron.schedule, cron.paused ? 'paused' : ''],
     columns: [
-      { id: 'name', name: 'Name', width: 'minmax(140px, 2fr)', narrow: 'minmax(0, 1fr)', by: cron => cron.name, cell: cron => [h('a', { href: cronLink(cron) }, cron.name), cron.namespace !== 'default' && h('small', cron.namespace)] },
+      linkColumn(cronLink),
       appColumn,
-      { id: 'when', name: 'Schedule', width: 'minmax(110px, 1fr)', class: 'mono', by: cron => cron.schedule, cell: cron => cron.schedule },
+      { id: 'when', name: 'Schedule', width: 'minmax(110px, 1fr)', class: 'mono', by: cron => cron.schedule },
       { id: 'next', name: 'Next run', width: '120px', narrow: '90px', by: cron => cron.next_at ?? '~', cell: cron => (cron.paused ? state({ tone: 'idle', word: 'Paused' }) : when(cron.next_at)) },
       { id: 'last', name: 'Last run', width: '130px', narrow: '110px', by: cron => cron.last_state, cell: cron => (cron.last_state ? state(jobState(cron.last_state)) : '') },
     ],
@@ -243,31 +242,31 @@ export function cronList() {
 
 export function jobView(namespace, id) {
   const job = one('job', `${namespace}/${id}`);
-  if (!job) return { title: id, body: isRead('job') ? empty(`Job \`${id}\` was not found.`) : waiting() };
+  if (!job) return notFound('job', 'Job', id);
   return {
     title: job.id, label: `Job ${job.id}`, isFull: Boolean(job.started_at), head: state(jobState(job)),
-    tools: [buttons([retry, retryWith, cancel], job), deleteJob.button(job, { bare: true, kind: 'quiet' })],
+    tools: [buttons([retry, retryWith, cancel], job), deleteJob.button(job, ICON_ONLY)],
     body: h('div.above', h('div.pad', job.state === 'running' && h('div.progress', { role: 'progressbar', 'aria-valuenow': job.progress ?? undefined, 'aria-valuemax': 100, 'aria-label': 'Progress' },
-      h('i', { style: { width: `${job.progress ?? 0}%` } }), h('span', job.progress === null || job.progress === undefined ? 'Running' : `${job.progress} %`, job.progress_text && `: ${job.progress_text}`)),
+      barFill(job.progress ?? 0), h('span', job.progress === null || job.progress === undefined ? 'Running' : `${job.progress} %`, job.progress_text && `: ${job.progress_text}`)),
     job.reason && why(job.reason, job.state === 'failed' ? 'bad' : 'idle'),
     facts([['Copies', `${copies(job)} completed`, job.copies.running > 0 && `, ${job.copies.running} running`, job.copies.failed > 0 && `, ${plural(job.copies.failed, 'attempt')} failed`],
-      ['Duration', took(job)], ['Created', when(job.created_at)], job.cron && ['Schedule', h('a', { href: cronLink({ namespace, name: job.cron }) }, job.cron)],
+      ['Duration', took(job)], ['Created', when(job.created_at)], job.cron && ['Schedule', anchor(cronLink({ namespace, name: job.cron }), job.cron)],
       job.exit_code !== null && ['Exit code', job.exit_code], results(job),
-      ...isInstallation(job) ? [['Model', h('a', { href: `#/weights/${[job.namespace, job.name].map(encodeURIComponent).join('/')}` }, job.name)]] : serviceFacts(job)])),
+      ...isInstallation(job) ? [['Model', anchor(objectLink('weights', job), job.name)]] : serviceFacts(job)])),
     job.started_at && logView(job.id, { path: `/v1/apps/${encodeURIComponent(job.id)}/logs`, query: { namespace }, isOver: isOver(job) })),
   };
 }
 
 export function cronView(namespace, name) {
   const cron = one('cron', `${namespace}/${name}`);
-  if (!cron) return { title: name, body: isRead('cron') ? empty(`Schedule \`${name}\` was not found.`) : waiting() };
+  if (!cron) return notFound('cron', 'Schedule', name);
   const past = all('job').filter(job => job.cron === name && job.namespace === namespace).sort((a, b) => (a.created_at < b.created_at ? 1 : -1)).slice(0, 50);
   return {
     title: name, label: `Schedule ${name}`, head: cron.paused ? state({ tone: 'idle', word: 'Paused' }) : state({ tone: 'good', word: 'Active' }),
-    tools: [buttons([trigger, triggerWith, pause, resume, editSchedule], cron), deleteSchedule.button(cron, { bare: true, kind: 'quiet' })],
+    tools: [buttons([trigger, triggerWith, pause, resume, editSchedule], cron), deleteSchedule.button(cron, ICON_ONLY)],
     body: h('div.pad', h('p.lead', cron.paused ? 'The schedule is paused.' : cron.next_at ? `Next run: ${ago(cron.next_at)}.` : 'The schedule has no future runs.'),
-      declaration(cron) && note('idle', h('p', prose(declaration(cron)))),
+      declaration(cron) && proseNote('idle', declaration(cron)),
       facts([['Schedule', h('code', cron.schedule)], ['Time zone', cron.zone], ['If the last job still runs', overlaps.find(([id]) => id === cron.overlap)?.[1]], ...serviceFacts(cron)]),
-      h('section', h('h3', 'Jobs'), past.length ? small(['Job', 'State', 'Duration', 'Created'], past.map(job => ({ key: job.id, cells: [h('a', { href: jobLink(job) }, job.id), state(jobState(job)), took(job), when(job.created_at)] }))) : h('p.dim', 'No jobs yet.'))),
+      h('section', h('h3', 'Jobs'), past.length ? small(['Job', 'State', 'Duration', 'Created'], past.map(job => ({ key: job.id, cells: [anchor(jobLink(job), job.id), state(jobState(job)), took(job), when(job.created_at)] }))) : h('p.dim', 'No jobs yet.'))),
   };
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // The Compose file tab of an app: edits the files that the cluster has kept of its last deploy.
 import { action, flags, inNamespace, then } from '../actions/action.js';
-import { at, get } from '../base/api.js';
+import { at, errorWithAdvice, getObject } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { can, keep, keyOf, need } from '../base/state.js';
-import { prose, when } from '../base/words.js';
+import { capitalised, prose, when } from '../base/words.js';
 import { gitNotice, isLone, planView } from '../deploy/plan.js';
 import { empty, note, refused, waiting } from '../widgets/parts.js';
 import { appLink } from './apps.js';
@@ -47,11 +47,11 @@ const edit = action({
     }
     const { inputs, plan, problem } = await request({ body, query: { inputs: true } }), [missing] = inputs.missing_secrets;
     faults.set(keyOf(app), inputs.faults);
-    if (problem) throw Object.assign(new Error(problem.detail), { hint: problem.hint, actions: problem.actions });
-    if (missing) throw Object.assign(new Error(`The secret \`${missing}\` does not exist.`), { hint: 'Create it under Secrets, then review again.' });
+    if (problem) throw errorWithAdvice(problem.detail, problem);
+    if (missing) throw errorWithAdvice(`The secret \`${missing}\` does not exist.`, { hint: 'Create it under Secrets, then review again.' });
     return plan;
   },
-  preview: plan => planView(plan),
+  preview: planView,
   done(app) {
     keep('app', app);
     location.hash = appLink(app);
@@ -65,8 +65,8 @@ const edit = action({
 
 export function projectTab(app) {
   if (!can('GET /v1/apps/{name}/project')) return empty('A Compose file can contain passwords. Reading it requires the operator role with access to secrets.');
-  const { value, error } = need(`project/${keyOf(app)}`, () => get(at('apps', app, 'project'), { namespace: app.namespace }), { stamp: app.version });
-  if (error?.status === 404) return empty(error.message.replace(/^./, letter => letter.toUpperCase()).concat('.'), h('p.dim', prose(error.hint)));
+  const { value, error } = need(`project/${keyOf(app)}`, () => getObject('apps', app, 'project'), { stamp: app.version });
+  if (error?.status === 404) return empty(capitalised(error.message).concat('.'), h('p.dim', prose(error.hint)));
   if (!value) return h('div.pad', error ? refused(error) : waiting());
   const { project: { origin }, release, deployed_at: time, drift } = value;
   const attempt = attempts.get(keyOf(app)), failed = attempt && attempt.release === app.rollout?.release && app.rollout?.state === 'rolled_back' ? attempt.values : undefined;

@@ -5,7 +5,7 @@ import { at, get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { keep, need } from '../base/state.js';
 import { bytes, plural, prose, span, state, taskState, when } from '../base/words.js';
-import { empty, facts, refused, small, waiting } from '../widgets/parts.js';
+import { anchor, empty, facts, pageLink, refused, small, waiting } from '../widgets/parts.js';
 import { buttons } from '../widgets/views.js';
 
 const signals = [['SIGHUP', 'SIGHUP: reload configuration'], ['SIGUSR1', 'SIGUSR1'], ['SIGUSR2', 'SIGUSR2'], ['SIGINT', 'SIGINT: interrupt'], ['SIGTERM', 'SIGTERM: terminate'], ['SIGKILL', 'SIGKILL: kill immediately']];
@@ -28,16 +28,14 @@ const kill = action({
   done: (_, { signal }) => `Sent ${signal}.`, command: ({ signal }, task) => ['kill', task.id, flags({ signal }), inNamespace(task)],
 });
 
-export const replicaName = task => `${task.service === task.app ? '' : `${task.service} `}${task.replica ?? task.id.slice(0, 6)}`;
-
 export function replicaView(tasks, id) {
   const task = tasks.find(other => other.id === id);
   if (!task) return h('div.pad', empty('This replica is no longer running.'));
   const isPaused = isFrozen(task), isRunning = task.state === 'running';
   const found = isRunning || isPaused ? need(`processes/${id}`, () => get(at('tasks', id, 'processes'), { namespace: task.namespace }), { every: 4000 }) : {};
-  return h('div.pad', facts([['State', state(taskState(task))], ['Node', h('a', { href: `#/nodes/${encodeURIComponent(task.node)}` }, task.node)], ['Task ID', h('code', task.id)], task.address && ['Address', h('code', task.address)], ['Release', task.release], ['Started', when(task.started_at)]]),
+  return h('div.pad', facts([['State', state(taskState(task))], ['Node', anchor(pageLink('nodes', task.node), task.node)], ['Task ID', h('code', task.id)], task.address && ['Address', h('code', task.address)], ['Release', task.release], ['Started', when(task.started_at)]]),
     h('div.tools', buttons([pause, unpause, kill], task)),
     h('section', { 'data-test': 'processes' }, h('h3', 'Processes'), refused(found.error), (isRunning || isPaused) && !found.value && !found.error && waiting(),
-      found.value ? small(['PID', 'User', 'CPU time', 'Memory', 'Command'], found.value.items.map(one => ({ key: one.pid, cells: [one.container_pid, one.user, span(one.cpu_milliseconds / 1000), bytes(one.memory_bytes), h('code', one.command)] })), { label: 'Processes' }) : !isRunning && !isPaused && h('p.dim', 'No running processes.')),
+      found.value ? small(['PID', 'User', 'CPU time', 'Memory', 'Command'], found.value.items.map(one => ({ key: one.pid, cells: [one.container_pid, one.user, span(one.cpu_milliseconds / 1000), bytes(one.memory_bytes), h('code', one.command)] })), 'Processes') : !isRunning && !isPaused && h('p.dim', 'No running processes.')),
     task.incidents?.length > 0 && h('section', h('h3', `${plural(task.incidents.length, 'recent crash', 'recent crashes')}`), small(['Time', 'Exit code', 'Reason'], task.incidents.map(incident => ({ key: incident.at, cells: [when(incident.at), incident.exit_code, prose(incident.reason?.message)] })))));
 }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // The recommended CPU and memory of an app's services, and vertical autoscaling.
 import { action, coresText, flags, inNamespace, secondsText, sizeText } from '../actions/action.js';
-import { at, get } from '../base/api.js';
+import { getObject } from '../base/api.js';
 import { h } from '../base/dom.js';
-import { need } from '../base/state.js';
-import { bytes, prose, span } from '../base/words.js';
+import { keyOf, need } from '../base/state.js';
+import { bytes, span } from '../base/words.js';
 import { chart } from '../widgets/chart.js';
-import { copyable, note, refused, small } from '../widgets/parts.js';
+import { copyable, note, proseNote, refused, small } from '../widgets/parts.js';
 
-const key = app => `recommendation/${app.namespace}/${app.name}`;
+const key = app => `recommendation/${keyOf(app)}`;
 const cores = millis => `${+(millis / 1000).toFixed(3)} ${millis === 1000 ? 'core' : 'cores'}`;
 const RESOURCES = [
   { name: 'cpu', title: 'CPU', format: cores, suffix: 'cpu_millis' },
@@ -51,11 +51,11 @@ function serviceView(app, found) {
   return h('section', { key: service },
     h('div.split', h('p', app.services.length > 1 && [h('b', service), ': '], automatic ? `Sized automatically: ${bounds(automatic.rule)}.` : 'Vertical autoscaling is disabled.'),
       !found.note && h('div.tools', [edit, disable].map(each => each.button({ ...app, service, automatic })))),
-    automatic?.obstacle && note('warn', h('p', prose(automatic.obstacle))),
+    automatic?.obstacle && proseNote('warn', automatic.obstacle),
     small(['Resource', 'Current', 'P50', 'P95', 'Peak', 'Recommended'], RESOURCES.map(({ name, title, format }) => {
       const { current, usage, recommended, action } = found[name];
       return { key: name, cells: [title, current ? format(current) : 'no limit', ...['p50', 'p95', 'max'].map(part => (usage ? format(usage[part]) : '–')), recommended ? `${format(recommended)} (${action})` : '–'] };
-    }), { label: `Recommended size of ${service}` }),
+    }), `Recommended size of ${service}`),
     RESOURCES.map(({ name, title }) => h('p.dim', `${title}: ${found[name].reason}.`)),
     plotted.length > 0 && [h('div.charts', plotted.map(resource => plot(resource, found[resource.name]))),
       h('p.dim', `Per replica, from ${span(found.measured_seconds)} of metrics.`)],
@@ -64,7 +64,7 @@ function serviceView(app, found) {
 
 /** A part of the app's view. */
 export function sizing(app) {
-  const found = need(key(app), () => get(at('apps', app, 'recommendation'), { namespace: app.namespace }), { stamp: app.version, every: 30_000 });
+  const found = need(key(app), () => getObject('apps', app, 'recommendation'), { stamp: app.version, every: 30_000 });
   if (!found.value) return refused(found.error);
   return h('section', { 'data-test': 'sizing' }, h('h3', 'Recommended size'),
     (found.value.silent ?? []).map(({ node }) => note('warn', h('p', `The metrics of node ${node} are missing.`))),

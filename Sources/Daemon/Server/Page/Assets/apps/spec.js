@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // The form fields of a service, for apps and jobs, and the CLI flags that are equivalent to them.
-import { coresText, flags, sizeText } from '../actions/action.js';
+import { coresText, flags, quote, sizeText } from '../actions/action.js';
 import { hostText } from '../base/words.js';
 
 /** Words of a command line, with quotes as a shell knows them. */
-export function split(line) {
+function split(line) {
   const found = [];
   let word = null, quote = '';
   for (let at = 0; at < line.length; at += 1) {
@@ -22,7 +22,7 @@ export function split(line) {
   if (word !== null) found.push(word);
   return found;
 }
-export const join = words => (words ?? []).map(word => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(' ');
+export const join = words => (words ?? []).map(quote).join(' ');
 
 const sorted = value => (value?.constructor === Object ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value);
 export const isSame = (one, other) => JSON.stringify(one, (_, value) => sorted(value)) === JSON.stringify(other, (_, value) => sorted(value));

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Changes to one service of a deployed app. The user sees the daemon's plan before each of them.
 import { action, appSchema, flags, inNamespace } from '../actions/action.js';
-import { at, get } from '../base/api.js';
+import { fieldError, getObject } from '../base/api.js';
 import { h } from '../base/dom.js';
-import { all, keep, known, one } from '../base/state.js';
+import { all, keep, one, ownNamespace } from '../base/state.js';
+import { findService } from '../base/words.js';
 import { gitNotice, isLone, planView } from '../deploy/plan.js';
 import { configFields, isSame, ownHints, secretFields, serviceFields, serviceFlags, toSpec, valuesOf } from './spec.js';
 
 export const PLAN = 'POST /v1/apps/{name}/plan';
-export const readApp = app => get(at('apps', app), { namespace: app.namespace });
-const specOf = (app, service) => app.services.find(other => other.name === service)?.spec;
+export const readApp = app => getObject('apps', app);
+const specOf = (app, service) => findService(app, service)?.spec;
 
 const isObject = value => value?.constructor === Object;
 
@@ -65,7 +66,7 @@ export const editService = action({
     if (!isScaled) spec.replicas = now.replicas;
     return deploy(request, app, spec, { canary: values.canary, isResize: !isSame(spec.resources ?? {}, base.resources ?? {}) });
   },
-  preview: plan => planView(plan),
+  preview: planView,
   done(app) {
     location.hash = location.hash.replace(/\/settings.*/, '');
     return deployed(app);
@@ -79,7 +80,7 @@ export const editService = action({
 const servicesIn = namespace => all('app').filter(app => app.namespace === namespace)
   .flatMap(app => app.services.map(service => [`${app.name}/${service.name}`, app.services.length > 1 ? `${app.name}/${service.name}` : app.name])).sort();
 
-export const namespaceOf = (values, subject) => values.namespace ?? subject?.namespace ?? known.me.namespace ?? 'default';
+export const namespaceOf = (values, subject) => values.namespace ?? subject?.namespace ?? ownNamespace();
 
 /** The options of a field that selects `APP/SERVICE` in the form's namespace. */
 export const serviceOptions = (values, subject) => servicesIn(namespaceOf(values, subject));
@@ -96,10 +97,10 @@ function giveFile(kind, fields) {
     },
     async run(values, file, request) {
       const target = targetOf(values, file), app = await readApp(target), spec = specOf(app, target.service);
-      if (!spec) throw Object.assign(new Error('This service no longer exists.'), { field: 'to' });
+      if (!spec) throw fieldError('to', 'This service no longer exists.');
       return deploy(request, app, { ...spec, [kind]: [...spec[kind] ?? [], fileOf(values, file)] });
     },
-    preview: plan => planView(plan), done: deployed,
+    preview: planView, done: deployed,
     command: (values, file) => updateCommand(targetOf(values, file), { name: targetOf(values, file).service, [kind]: [fileOf(values, file)] }),
     example: { values: { to: 'shop/web', target: '/etc/file' } },
   });

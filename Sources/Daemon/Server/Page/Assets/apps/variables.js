@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // The Variables tab of an app. A change goes to the place that the next deploy reads: the git source, the kept Compose file, or a service.
-import { action, flags, inNamespace } from '../actions/action.js';
-import { at, get } from '../base/api.js';
+import { action, addition, flags, inNamespace } from '../actions/action.js';
+import { at, errorWithAdvice, getObject, ifMissing } from '../base/api.js';
 import { draw, h } from '../base/dom.js';
 import { can, keep, keyOf, need } from '../base/state.js';
-import { prose } from '../base/words.js';
-import { link } from '../data/secrets.js';
+import { findService } from '../base/words.js';
 import { isLone, planView, sourceOf, sourcesFor } from '../deploy/plan.js';
-import { button, note, refused, waiting, why } from '../widgets/parts.js';
+import { anchor, busyNote, button, objectLink, proseNote, refused, waiting, why } from '../widgets/parts.js';
 import { live, section } from '../widgets/views.js';
 import { isDatabase, mainService } from './apps.js';
 import { deploy, PLAN, readApp, withValues } from './update.js';
@@ -25,12 +24,12 @@ const valueField = row => ({ value: { label: 'Value', widget: row.value?.include
 /** `place` has the endpoints, `run` and `command` of one place. These get a `service` and `variables`, where one without a value is deleted. */
 function changesOf({ run, command, ...place }) {
   const shared = { ...place, wide: true, formTest: 'variable-form', submit: 'Deploy', schema: () => ({}), path: (_, row) => ({ name: row.name }), renew: ['/v1/apps/', '/v1/sources', 'project/', 'source/'],
-    preview: plan => planView(plan), values: ({ variable, value, service }) => ({ variable, value, service }), done: (_, __, row) => `Deploying \`${row.name}\`.`,
+    preview: planView, values: ({ variable, value, service }) => ({ variable, value, service }), done: (_, __, row) => `Deploying \`${row.name}\`.`,
     example: { subject: { name: 'shop', namespace: 'team', service: 'web', variable: 'LEVEL' } } };
   const using = listOf => ({ ...shared, run: (values, row, request) => run({ service: values.service, variables: listOf(values) }, row, request),
     command: (values, row) => command({ service: values.service, variables: listOf(values) }, row) });
   return {
-    add: action({ ...using(({ variables = {} }) => Object.entries(variables).map(([name, value]) => ({ name, value: value ?? '' }))), label: 'Add variables', icon: 'plus', kind: 'primary', test: 'add-variable',
+    add: action({ ...using(({ variables = {} }) => Object.entries(variables).map(([name, value]) => ({ name, value: value ?? '' }))), label: 'Add variables', ...addition, test: 'add-variable',
       fields: newFields, values: ({ service }) => ({ service, variables: { '': '' } }), example: { ...shared.example, values: { variables: undefined } } }),
     edit: action({ ...using(({ variable, value }) => [{ name: variable, value: value ?? '' }]), label: 'Edit', title: row => `Change ${row.variable}`, test: 'edit-variable', fields: valueField }),
     remove: action({ ...using(({ variable }) => [{ name: variable }]), label: 'Delete', title: row => `Delete ${row.variable}?`, submit: 'Delete and deploy', test: 'delete-variable',
@@ -40,7 +39,7 @@ function changesOf({ run, command, ...place }) {
 
 /** The plan of a project's review, with a warning for each variable that no file uses. */
 function reviewed({ inputs, plan, problem }, variables) {
-  if (problem) throw Object.assign(new Error(problem.detail), { hint: problem.hint, actions: problem.actions });
+  if (problem) throw errorWithAdvice(problem.detail, problem);
   const unused = variables.filter(({ name, value }) => value !== undefined && !inputs.variables.some(used => used.name === name));
   return { ...plan, warnings: [...unused.map(({ name }) => ({ message: `The Compose file does not use \`${name}\`, so no service gets it yet.`,
     hint: `Add \`${name}: \${${name}}\` to the \`environment\` of a service.` })), ...plan.warnings ?? []] };
@@ -71,7 +70,7 @@ const inProject = changesOf({
 const inService = changesOf({
   endpoint: 'PUT /v1/apps/{name}', also: [PLAN],
   async run({ service, variables }, row, request) {
-    const app = await readApp(row), old = app.services.find(other => other.name === service)?.spec;
+    const app = await readApp(row), old = findService(app, service)?.spec;
     if (!old) throw new Error('This service no longer exists.');
     const spec = { ...old, environment: { ...old.environment, ...Object.fromEntries(variables.map(({ name, value }) => [name, value])) } }, reply = await deploy(request, app, spec);
     return request.isDryRun ? withValues(reply, old, spec) : keep('app', reply);
@@ -83,7 +82,7 @@ let areShown = false;
 addEventListener('hashchange', () => { areShown = false; });
 
 function valueCell(row) {
-  if (row.secret) return ['secret ', h('a', { href: link('secrets', { namespace: row.namespace, name: row.secret }) }, row.secret)];
+  if (row.secret) return ['secret ', anchor(objectLink('secrets', { namespace: row.namespace, name: row.secret }), row.secret)];
   if (!row.isSet) return h('span.dim', 'not set');
   return areShown && !row.isHidden ? h('span.value.mono', row.value) : h('span.dim', { title: row.isHidden ? 'The stored value is never shown' : undefined }, '••••••••');
 }
@@ -122,7 +121,7 @@ export function variablesTab(app) {
   const sources = sourcesFor(app), parent = sourceOf(app), isOwn = parent?.namespace === app.namespace;
   const source = isOwn ? live(at('apps', app, 'source'), { namespace: app.namespace }) : { value: null };
   // Each read of the files is an entry in the audit log, so they are not polled.
-  const read = () => get(at('apps', app, 'project'), { namespace: app.namespace }).catch(error => { if (error.status !== 404) throw error; return null; });
+  const read = () => getObject('apps', app, 'project').catch(ifMissing(null));
   const kept = can('GET /v1/apps/{name}/project') ? need(`project/variables/${keyOf(app)}`, read, { stamp: app.version }) : { value: null };
   // Without all three, a change could go to a place that the next deploy overwrites.
   const missing = [sources, source, kept].find(found => found.value === undefined);
@@ -130,7 +129,7 @@ export function variablesTab(app) {
   const hasProject = Boolean(parent || kept.value && !isLone(app)), isDeploying = ['pending', 'deploying'].includes(source.value?.state);
   return h('div.pad', { 'data-test': 'variables' },
     h('div.split', h('p.dim', 'You see the plan first.'), button(areShown ? 'Hide values' : 'Show values', { kind: 'quiet', 'data-test': 'show-values', onclick: () => { areShown = !areShown; draw(); } })),
-    isDeploying && note('busy', h('p', { role: 'status' }, 'Deploying from git…')), why(source.value?.error, 'bad'),
-    parent && !isOwn ? note('idle', h('p', prose(`This preview gets its variables from the git source of \`${parent.app}\`.`))) : hasProject && projectVariables(app, source.value, kept.value),
+    isDeploying && busyNote('Deploying from git…'), why(source.value?.error, 'bad'),
+    parent && !isOwn ? proseNote('idle', `This preview gets its variables from the git source of \`${parent.app}\`.`) : hasProject && projectVariables(app, source.value, kept.value),
     serviceVariables(app, hasProject, Boolean(parent)));
 }

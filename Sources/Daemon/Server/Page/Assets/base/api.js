@@ -14,6 +14,17 @@ export class Refusal extends Error {
   }
 }
 
+export const errorWithAdvice = (message, { hint, actions }) => Object.assign(new Error(message), { hint, actions });
+
+/** A form shows it at that field. */
+export const fieldError = (field, message) => Object.assign(new Error(message), { field });
+
+/** For `catch`: a 404 becomes this value. */
+export const ifMissing = value => error => {
+  if (error.status !== 404) throw error;
+  return value;
+};
+
 let onLogout = () => {};
 export const whenLoggedOut = run => { onLogout = run; };
 
@@ -65,6 +76,9 @@ export const once = () => {
 
 /** The path of an object, with the namespace where it has one. */
 export const at = (kind, object, ...rest) => ['/v1', kind, encodeURIComponent(object.name ?? object), ...rest].join('/');
+
+/** Reads an object, or a part of it, in its namespace. */
+export const getObject = (kind, object, part, query) => get(part ? at(kind, object, part) : at(kind, object), { namespace: object.namespace, ...query });
 
 /** Hands over the lines of an endless answer, as many as came together. */
 export async function lines(path, query, signal, take) {

@@ -34,8 +34,7 @@ function flat(kids, into) {
   return into;
 }
 
-export const icon = (name, label) =>
-  h('svg.icon', label ? { role: 'img', 'aria-label': label } : { 'aria-hidden': 'true' }, h('use', { href: `#i-${name}` }));
+export const icon = name => h('svg.icon', { 'aria-hidden': 'true' }, h('use', { href: `#i-${name}` }));
 
 const made = [];
 let depth = 0;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Reads and feeds the sessions that copy files, and shows their progress.
 import { attempt, note, refused, save } from '../widgets/parts.js';
-import { ask, send } from './api.js';
+import { ask, errorWithAdvice, send } from './api.js';
 import { draw, h } from './dom.js';
 import { known } from './state.js';
 import { bytes } from './words.js';
@@ -41,8 +41,8 @@ async function feed(session, blob, signal, count) {
 
 export function problem(text) {
   try {
-    const { detail, title, hint, actions } = JSON.parse(text);
-    return Object.assign(new Error(detail ?? title), { hint, actions });
+    const refusal = JSON.parse(text);
+    return errorWithAdvice(refusal.detail ?? refusal.title, refusal);
   } catch {
     return new Error(text);
   }

@@ -16,6 +16,8 @@ export const known = {
 /** Whether the caller may use an endpoint, such as `PUT /v1/quotas/{name}`. */
 export const can = endpoint => Boolean(known.me?.endpoints?.includes(endpoint));
 
+export const ownNamespace = () => known.me.namespace ?? 'default';
+
 export const keyOf = object => (object.namespace ? `${object.namespace}/${object.name}` : object.name);
 
 const shelves = {

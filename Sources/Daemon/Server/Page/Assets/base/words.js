@@ -6,6 +6,8 @@ const numbers = new Intl.NumberFormat('en');
 export const count = n => numbers.format(n);
 export const plural = (n, one, many = `${one}s`) => `${count(n)} ${n === 1 ? one : many}`;
 
+export const capitalised = text => text.charAt(0).toUpperCase() + text.slice(1);
+
 export function bytes(n) {
   if (n === null || n === undefined) return '–';
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
@@ -48,7 +50,8 @@ export const prose = text => String(text ?? '').split('`').map((part, at) => (at
 const tones = { good: 'healthy', warn: 'warning', bad: 'error', busy: 'in progress', idle: 'inactive' };
 /** Its shape says as much as its colour. */
 export const dot = tone => h('i.dot', { class: tone, role: 'img', 'aria-label': tones[tone] });
-export const state = ({ tone, word }) => h('span.state', h('i.dot', { class: tone, 'aria-hidden': 'true' }), word);
+export const plainDot = tone => h('i.dot', { class: tone, 'aria-hidden': 'true' });
+export const state = ({ tone, word }) => h('span.state', plainDot(tone), word);
 
 /** The replicas that should be running now: a one-shot service that has completed is not missing. */
 export const expected = ({ desired, completed = 0 }) => desired - completed;
@@ -76,6 +79,8 @@ export function appState(app) {
   }
 }
 export const needsLook = app => ['warn', 'bad'].includes(appState(app).tone);
+
+export const replicaName = task => `${task.service === task.app ? '' : `${task.service} `}${task.replica ?? task.id.slice(0, 6)}`;
 
 export function taskState(task) {
   if (task.state === 'running') {
@@ -137,6 +142,8 @@ export const hostText = address => (address.includes(':') ? `[${address}]` : add
 
 /** `registry/team/app:1.2@sha256:…` as it is told apart: without the digest. */
 export const shortImage = image => String(image ?? '').replace(/@sha256:([0-9a-f]{8})[0-9a-f]*$/, '@$1…').replace(/^docker\.io\/(library\/)?/, '');
+
+export const findService = (app, name) => app.services.find(service => service.name === name);
 
 /** The distinct images of an app's services, its main one first. */
 export const imagesOf = app => [...new Set([app.image, ...app.services.map(service => service.image)])];

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 // Pages about the whole cluster: its backup and restore, its upgrade, and its state.
-import { action, flags, inNamespace, millisecondsText } from '../actions/action.js';
-import { appLink } from '../apps/apps.js';
-import { get } from '../base/api.js';
+import { action, commandOn, flags, inNamespace, millisecondsText } from '../actions/action.js';
+import { appAnchor } from '../apps/apps.js';
+import { at, fieldError, get, ifMissing } from '../base/api.js';
 import { h } from '../base/dom.js';
-import { all, can, need, one } from '../base/state.js';
+import { all, can, keyOf, need, one } from '../base/state.js';
 import { bytes, moment, plural, prose, span, state, when } from '../base/words.js';
 import { bucketFlags, bucketOf, chosenKeep, createsField, keepField, keysOf, PUT_SECRET, storeKeysCommand, targetFields, targetValues } from '../data/buckets.js';
-import { copyable, facts, note, refused, save, small, why } from '../widgets/parts.js';
-import { buttons, live, loaded, section } from '../widgets/views.js';
+import { busyNote, copyable, facts, headerBar, namespaceTag, note, proseNote, refused, save, small, why } from '../widgets/parts.js';
+import { buttons, CREATED_COLUMN, live, loaded, section } from '../widgets/views.js';
 import { membership, nodeTabs, recoveryCode } from './membership.js';
 
-const orNull = path => get(path).catch(error => { if (error.status !== 404) throw error; return null; });
-const busy = text => note('busy', h('p', { role: 'status' }, prose(text)));
+const orNull = path => get(path).catch(ifMissing(null));
 const tones = { done: 'good', failed: 'bad', skipped: 'idle', waiting: 'idle' };
 const stateOf = word => state({ tone: tones[word] ?? 'busy', word });
 const reasonOf = ({ reason }) => reason && h('span.wrap', prose(reason.message));
@@ -35,9 +34,9 @@ export const showCode = action({
 
 function codeView() {
   const code = can(CONFIRM_CODE) && live('/v1/cluster/recovery-code').value;
-  return code && h('section', { key: 'code', 'data-test': 'code-state' }, h('header.split', h('h2', 'Recovery code'), h('div.tools', buttons([confirmCode, showCode]))),
+  return code && h('section', { key: 'code', 'data-test': 'code-state' }, headerBar(h('h2', 'Recovery code'), buttons([confirmCode, showCode])),
     code.confirmed_at ? h('p.dim', 'Confirmed ', when(code.confirmed_at), code.confirmed_by && ` by ${code.confirmed_by}`, '.')
-      : note('warn', h('p', 'The recovery code has not been confirmed. Without it, no backup can be restored onto new nodes.')));
+      : proseNote('warn', 'The recovery code has not been confirmed. Without it, no backup can be restored onto new nodes.'));
 }
 
 // MARK: Backup
@@ -72,11 +71,11 @@ const turnOff = action({
 const isChoice = piece => ['volume', 'host path'].includes(piece.kind);
 const exclude = action({
   ...backingUp, label: 'Exclude', title: volume => `Leave ${volume.name} out of the cluster's backups?`, test: 'exclude', endpoint: 'PUT /v1/cluster/backup/exclusions/{name}',
-  when: piece => isChoice(piece) && piece.status !== 'skipped', loses: 'A restore of the cluster will not bring back this data.', command: (_, volume) => ['cluster', 'backup', 'exclude', volume.name, inNamespace(volume)],
+  when: piece => isChoice(piece) && piece.status !== 'skipped', loses: 'A restore of the cluster will not bring back this data.', command: commandOn('cluster', 'backup', 'exclude'),
 });
 const include = action({
   ...backingUp, label: 'Include', title: volume => `Back up ${volume.name} with the cluster?`, test: 'include', endpoint: 'DELETE /v1/cluster/backup/exclusions/{name}',
-  when: piece => isChoice(piece) && (piece.status === 'skipped' || piece.reason?.code === 'stopped'), text: 'The next backup of the cluster includes this data.', command: (_, volume) => ['cluster', 'backup', 'include', volume.name, inNamespace(volume)],
+  when: piece => isChoice(piece) && (piece.status === 'skipped' || piece.reason?.code === 'stopped'), text: 'The next backup of the cluster includes this data.', command: commandOn('cluster', 'backup', 'include'),
 });
 
 /** A volume's piece is named `NAMESPACE/NAME`, or only `NAME` in the default namespace. */
@@ -86,12 +85,12 @@ const pieceRow = piece => ({ ...piece, kind: piece.host_path ? 'host path' : pie
 function runNote({ run }) {
   if (!run) return null;
   const failed = run.pieces.filter(piece => piece.status === 'failed'), kind = run.is_test ? 'test' : 'backup';
-  if (!run.finished_at) return busy(`The ${kind} is running: ${run.pieces.filter(piece => piece.status !== 'pending').length} of ${plural(run.pieces.length, 'piece')} done.`);
+  if (!run.finished_at) return busyNote(`The ${kind} is running: ${run.pieces.filter(piece => piece.status !== 'pending').length} of ${plural(run.pieces.length, 'piece')} done.`);
   return failed.length ? failed.map(piece => why({ ...piece.reason, message: `The ${kind} of ${pieceRow(piece).kind} \`${piece.name}\` failed: ${piece.reason?.message}` }, 'bad')) : note('good', h('p', `The ${kind} succeeded (`, when(run.finished_at), ').'));
 }
 
 const backupView = view => [
-  h('section', { 'data-test': 'cluster-backup' }, h('header.split', h('h2', 'Backup'), h('div.tools', buttons([configure, backUp, testBackup, turnOff], view))), !isOn(view) && note('warn', h('p', 'The cluster is not backed up.')),
+  h('section', { 'data-test': 'cluster-backup' }, headerBar(h('h2', 'Backup'), buttons([configure, backUp, testBackup, turnOff], view)), !isOn(view) && proseNote('warn', 'The cluster is not backed up.'),
     view && [why(view.failure, 'bad'), why(view.test_failure, 'bad'), runNote(view), facts([['Target', h('code', view.rule.target.url)], isOn(view) && ['Schedule', view.rule.schedule ? h('code', view.rule.schedule) : 'none'],
       view.next_at && ['Next backup', when(view.next_at)], ['Newest state', when(view.backups[0]?.at)], ['Backups of the state', view.backups.length], ['Last test', when(view.tested_at)]])]),
   view && codeView(),
@@ -122,7 +121,7 @@ function restoreItems(view) {
 }
 
 const itemTable = (items, label) => items.length > 0 && small(['Name', 'Kind', 'Status', 'Data from'], items.map(item => ({
-  key: `${item.kind}/${item.namespace}/${item.name}`, cells: [[item.name, item.namespace && item.namespace !== 'default' && h('small', item.namespace)], item.kind, [stateOf(item.state), reasonOf(item)], moment(item.data_at)] })), { label });
+  key: `${item.kind}/${item.namespace}/${item.name}`, cells: [[item.name, namespaceTag(item)], item.kind, [stateOf(item.state), reasonOf(item)], moment(item.data_at)] })), label);
 
 const restore = action({
   label: 'Restore', icon: 'undo', title: 'Restore from a cluster backup', submit: 'Restore', wide: true, test: 'restore-cluster', endpoint: 'POST /v1/cluster/restores', renew: ['cluster-restore', 'cluster-backup'],
@@ -160,29 +159,29 @@ const undelete = action({
 
 let returning = null;
 const readBackup = () => need('cluster-backup', () => orNull('/v1/cluster/backup'), { every: 3000 });
-const readRestore = name => need(`cluster-restore/${name}`, () => orNull(`/v1/cluster/restores/${encodeURIComponent(name)}`), { every: 2000 });
+const readRestore = name => need(`cluster-restore/${name}`, () => orNull(at('cluster/restores', name)), { every: 2000 });
+
+const restoreNote = (view, success) => (view.state === 'running' ? busyNote('The restore is running. You can close this page.')
+  : note(tones[view.state], h('p', view.state === 'done' ? success() : 'The restore failed. Start it again to resume it.')));
 
 function returnView({ name, app }) {
-  const { value: view, error } = readRestore(name), found = one('app', `${app.namespace}/${app.name}`);
+  const { value: view, error } = readRestore(name), found = one('app', keyOf(app));
   if (view?.state === 'done' && !found) return null;
   return h('section', { key: 'returning', 'data-test': 'returning' }, h('h2', `Restore of ${app.name}`), refused(error), view && [
-    view.state === 'running' ? busy('The restore is running. You can close this page.')
-      : note(tones[view.state], h('p', view.state === 'done' ? [h('a', { href: appLink(app) }, app.name), ' is back.'] : 'The restore failed. Start it again to resume it.')),
+    restoreNote(view, () => [appAnchor(app), ' is back.']),
     view.state === 'failed' && h('div.tools', undelete.button(app)), restoreItems(view)]);
 }
 
 export const deletedPage = () => h('div.page', loaded(readBackup(), view => section({
   title: 'Deleted apps', heading: 'h1', test: 'deleted-apps', items: view?.deleted_apps ?? [], rowActions: [undelete], text: 'The backups of the cluster still have these apps.',
   none: view ? 'No backup has a deleted app.' : 'The cluster is not backed up, so a deleted app cannot be brought back.',
-  columns: [['App', app => [h('b', app.name), app.namespace !== 'default' && h('small', app.namespace)]], ['Deleted', app => when(app.deleted_at)], ['Last backup', app => when(app.at)]] })), returning && returnView(returning));
+  columns: [['App', app => [h('b', app.name), namespaceTag(app)]], ['Deleted', app => when(app.deleted_at)], ['Last backup', app => when(app.at)]] })), returning && returnView(returning));
 
 function backupPage() {
   const found = readBackup();
   const { value: view, error } = readRestore(followed);
   return [loaded(found, backupView), h('section', { 'data-test': 'cluster-restore' }, h('header.split', h('h2', 'Restore'), restore.button(found.value)), refused(error),
-    !view ? h('p.dim', 'Restore a lost cluster onto an empty one, or a copy of one app for a drill.') : [
-      view.state === 'running' ? busy('The restore is running. You can close this page.')
-        : note(tones[view.state], h('p', view.state === 'done' ? `Restored the backup of ${moment(view.backup.at)}.` : 'The restore failed. Start it again to resume it.')), restoreItems(view)])];
+    !view ? h('p.dim', 'Restore a lost cluster onto an empty one, or a copy of one app for a drill.') : [restoreNote(view, () => `Restored the backup of ${moment(view.backup.at)}.`), restoreItems(view)])];
 }
 
 // MARK: Upgrade
@@ -201,7 +200,7 @@ const upgrade = action({
     const packages = [];
     for (const file of files) {
       const { sha256 } = await request({ endpoint: ADD_PACKAGE, body: file });
-      if (checksums && !checksumsIn(checksums).includes(sha256)) throw Object.assign(new Error(`\`${file.name}\` has another checksum. Download it again; nothing was changed.`), { field: 'checksums' });
+      if (checksums && !checksumsIn(checksums).includes(sha256)) throw fieldError('checksums', `\`${file.name}\` has another checksum. Download it again; nothing was changed.`);
       packages.push(sha256);
     }
     return request({ query: { dry_run: undefined }, body: { packages, dry_run, timeout_milliseconds } });
@@ -218,7 +217,7 @@ const stopUpgrade = action({
 });
 
 function outcome({ state: now, dry_run: isTest, error, hint, actions, result }) {
-  if (now === 'running') return busy(`The ${isTest ? 'test' : 'upgrade'} is running. You can close this page.`);
+  if (now === 'running') return busyNote(`The ${isTest ? 'test' : 'upgrade'} is running. You can close this page.`);
   if (now !== 'done') return why(now === 'failed' ? { message: error, hint, actions } : { message: 'The upgrade was stopped.' }, now === 'failed' ? 'bad' : 'warn');
   const changed = result.nodes.filter(node => node.status !== 'unchanged');
   return note('good', h('p', changed.length ? `${isTest ? 'The package passed its test on' : 'Upgraded'} ${plural(changed.length, 'node')} (version ${changed[0].version}).` : 'All nodes already run this package.',
@@ -246,14 +245,14 @@ const downloadState = action({
 const query = action({
   label: 'Query the state', submit: 'Run', wide: true, test: 'query', endpoint: 'POST /v1/query',
   fields: { sql: { label: 'SQL', widget: 'area', required: true, placeholder: 'SELECT name, address FROM nodes', hint: 'The query can only read.' } },
-  result: ({ columns, rows, truncated }) => [small(columns, rows.slice(0, 500).map((row, key) => ({ key, cells: row.map(cell => String(cell ?? 'NULL')) })), { label: 'Result' }),
+  result: ({ columns, rows, truncated }) => [small(columns, rows.slice(0, 500).map((row, key) => ({ key, cells: row.map(cell => String(cell ?? 'NULL')) })), 'Result'),
     (truncated || rows.length > 500) && h('p.dim', 'These are only the first rows.')],
   command: values => ['query', values.sql],
 });
 
 const statePage = () => section({
   title: 'Snapshots on this node', text: 'A snapshot has the cluster\'s state, without the data of volumes.', test: 'snapshots', path: '/v1/snapshots', key: item => item.path, actions: [query, downloadState, saveSnapshot],
-  columns: [['Created', item => when(item.created_at)], ['Kind', item => item.kind], ['Size', item => bytes(item.bytes)], ['File', item => h('span.wrap.mono', item.path)]],
+  columns: [CREATED_COLUMN, ['Kind', item => item.kind], ['Size', item => bytes(item.bytes)], ['File', item => h('span.wrap.mono', item.path)]],
 });
 
 export function clusterPage(tab) {

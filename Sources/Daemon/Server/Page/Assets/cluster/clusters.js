@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster selector. Each cluster serves its own web UI with its own login, so other clusters are only links:
 // this page never sends them a request or a credential.
-import { get } from '../base/api.js';
+import { errorWithAdvice, get } from '../base/api.js';
 import { draw, h } from '../base/dom.js';
 import { can, known, need, renew } from '../base/state.js';
-import { button, field, input, open } from '../widgets/parts.js';
+import { button, field, ICON_ONLY, input, open } from '../widgets/parts.js';
 
 const CLUSTERS_MAX = 50, NAME_MAX = 63, UNNAMED = 'This cluster';
 
@@ -41,10 +41,10 @@ export const clusterName = () => saved().find(item => item.origin === location.o
 
 function add(name, address) {
   const url = webURL(/^[a-z][a-z0-9+.-]*:(?!\d)/i.test(address) ? address : `https://${address}`);
-  if (!url) throw Object.assign(new Error('The address must be an http or https URL without a user name or password.'), { hint: 'Use the address of a node\'s web UI, such as `https://node1.example.com:4483`.' });
+  if (!url) throw errorWithAdvice('The address must be an http or https URL without a user name or password.', { hint: 'Use the address of a node\'s web UI, such as `https://node1.example.com:4483`.' });
   // Only the origin is saved: the path of a pasted link may contain a login code.
   const others = saved().filter(item => item.origin !== url.origin);
-  if (others.length >= CLUSTERS_MAX) throw Object.assign(new Error(`The list is limited to ${CLUSTERS_MAX} clusters.`), { hint: 'Remove a cluster first.' });
+  if (others.length >= CLUSTERS_MAX) throw errorWithAdvice(`The list is limited to ${CLUSTERS_MAX} clusters.`, { hint: 'Remove a cluster first.' });
   save([...others, { name: name || url.host, origin: url.origin }]);
 }
 
@@ -61,7 +61,7 @@ function entries(form) {
   };
   return h('ul.clusters',
     h('li', { 'aria-current': 'true' }, h('div', h('b', clusterName()), h('small', location.origin)), h('span.tag', 'current'), button('Rename', { kind: 'quiet', 'data-test': 'rename-cluster', onclick: fill(clusterName(), location.origin) })),
-    others.map(item => h('li', { key: item.origin }, link(item), button(`Remove ${item.name}`, { icon: 'delete', bare: true, kind: 'quiet', 'data-test': 'remove-cluster', onclick: () => {
+    others.map(item => h('li', { key: item.origin }, link(item), button(`Remove ${item.name}`, { icon: 'delete', ...ICON_ONLY, 'data-test': 'remove-cluster', onclick: () => {
       save(saved().filter(other => other.origin !== item.origin));
       fill(form.name, form.address)();
     } }))),

@@ -4,8 +4,7 @@ import { action, flags } from '../actions/action.js';
 import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { can, need } from '../base/state.js';
-import { prose } from '../base/words.js';
-import { facts, note, refused } from '../widgets/parts.js';
+import { facts, proseNote, refused } from '../widgets/parts.js';
 
 const change = action({
   label: 'Edit', kind: 'quiet', title: 'Discovery', test: 'edit-discovery', endpoint: 'PATCH /v1/cluster/discovery', edits: true, renew: 'discovery', example: { current: { nodes: [] } },
@@ -29,7 +28,7 @@ export function discovery(node) {
   const origin = key => (own.reported[key] === node.labels[key] ? 'from the metadata service' : own.reported[key] && `set by hand; the metadata service reports ${own.reported[key]}`);
   const label = key => (key in node.labels ? [node.labels[key], origin(key) && h('span.dim', ` (${origin(key)})`)] : h('span.dim', 'not set'));
   return h('section', { 'data-test': 'discovery' }, h('header.split', h('h3', 'Discovery'), change.button(node)),
-    [own.mdns_error, own.metadata_error, !own.is_current && 'This node has not applied the current settings yet.'].filter(Boolean).map(text => note('warn', h('p', prose(text)))),
+    [own.mdns_error, own.metadata_error, !own.is_current && 'This node has not applied the current settings yet.'].filter(Boolean).map(text => proseNote('warn', text)),
     facts([['mDNS', own.answers_mdns ? ['Answers for ', h('code', '_hivemind._tcp.local')] : found.value.mdns ? 'Does not answer' : 'Off'],
       ['Metadata service', own.metadata ? [h('code', own.metadata.url), ` (${own.metadata.format})`] : 'Not configured'], ['Zone', label('zone')], ['Region', label('region')]]));
 }

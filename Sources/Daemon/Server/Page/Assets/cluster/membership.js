@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Founding, joining and leaving a cluster, and the tokens that admit nodes.
-import { action, flags, raw, then } from '../actions/action.js';
+import { action, addition, flags, raw, then } from '../actions/action.js';
 import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { all, can, known, need, renew } from '../base/state.js';
 import { plural, when } from '../base/words.js';
-import { copyable, facts, note, refused, tabs, why } from '../widgets/parts.js';
-import { buttons, loaded, section } from '../widgets/views.js';
+import { busyNote, copyable, facts, headerBar, note, proseNote, refused, tabs, why } from '../widgets/parts.js';
+import { buttons, CREATED_COLUMN, loaded, section } from '../widgets/views.js';
 
 const RESTART_MILLISECONDS = 60_000, INIT = 'POST /v1/cluster/init';
 
@@ -25,7 +25,7 @@ async function afterRestart(request) {
   }
 }
 
-export const recoveryCode = code => [note('warn', h('p', 'Store this recovery code outside the cluster. No backup of the cluster can be restored without it.')), copyable(code, 'recovery-code')];
+export const recoveryCode = code => [proseNote('warn', 'Store this recovery code outside the cluster. No backup of the cluster can be restored without it.'), copyable(code, 'recovery-code')];
 
 const joinLine = (token, flag = '') => [h('p', 'Install Hivemind on the new machine, and run this there:'), copyable(`sudo hivemind cluster join ${token.token}${flag}`, 'join-line'),
   h('p.dim', 'This command is shown only once. Anyone who has it can join the cluster. It expires ', when(token.expires_at), '.')];
@@ -39,7 +39,7 @@ const encryptFlags = values => ({ encrypt: values.encrypt === true, 'no-encrypt'
 const addressFlags = values => ({ advertise: values.advertise, 'peer-port': values.peer_port, 'api-port': values.api_port, ...encryptFlags(values) });
 
 export const addNode = action({
-  label: 'Add a node', icon: 'plus', kind: 'primary', submit: 'Create join command', test: 'add-node', formTest: 'join-form', endpoint: 'POST /v1/cluster/tokens', also: [INIT], edits: () => '/v1/authority', renew: '/v1/cluster/tokens',
+  label: 'Add a node', ...addition, submit: 'Create join command', test: 'add-node', formTest: 'join-form', endpoint: 'POST /v1/cluster/tokens', also: [INIT], edits: () => '/v1/authority', renew: '/v1/cluster/tokens',
   text: (_, authority) => isStandalone(authority) && 'This node is standalone, so it first becomes a cluster. Its apps keep running.',
   fields: (_, authority) => ({
     ...isStandalone(authority) && { ...addressFields, encrypt: { label: 'Encrypt the traffic between nodes', placeholder: 'On a public address', options: [[true, 'Yes'], [false, 'No']], hint: 'It uses WireGuard, and cannot be turned off.' } },
@@ -54,7 +54,7 @@ export const addNode = action({
     return outcome;
   },
   result: ({ cluster, token, error }) => [cluster && recoveryCode(cluster.recovery_code), cluster?.address.startsWith('127.') && note('warn', h('p', `Other machines cannot reach ${cluster.address}. Change the address under Membership.`)),
-    token ? joinLine(token, cluster?.warning && ' --no-encrypt') : refused(error) || note('busy', h('p', { role: 'status' }, 'The node is restarting. If your browser does not trust its new certificate, store the code and reload the page.'))],
+    token ? joinLine(token, cluster?.warning && ' --no-encrypt') : refused(error) || busyNote('The node is restarting. If your browser does not trust its new certificate, store the code and reload the page.')],
   command: (values, _, authority) => [isStandalone(authority) && ['cluster', 'init', flags(addressFlags(values)), then],
     'cluster', 'token', 'create', flags({ role: values.role, ttl: values.ttl, uses: values.uses })],
 });
@@ -100,8 +100,8 @@ const setAddress = action({
 });
 
 export const membership = () => loaded(need('authority', () => get('/v1/authority'), { every: 10_000 }), authority => [
-  h('section', { 'data-test': 'membership' }, h('header.split', h('h2', 'This node'), h('div.tools', buttons([join, setAddress, leave], authority))),
+  h('section', { 'data-test': 'membership' }, headerBar(h('h2', 'This node'), buttons([join, setAddress, leave], authority)),
     facts([['Name', known.status?.node], ['Cluster', isStandalone(authority) ? 'none: it is standalone' : h('code', authority.cluster_id)]])),
   section({ title: 'Join tokens', test: 'join-tokens', ...isStandalone(authority) ? { items: [] } : { path: '/v1/cluster/tokens' }, actions: [addNode], rowActions: [rotateToken, revokeToken], none: 'No valid join tokens.',
     columns: [['Token', token => h('code', token.id)], ['Admits', token => ({ voter: 'voters', observer: 'observers' })[token.role] ?? 'any node'], ['Uses left', token => token.uses_left ?? 'unlimited'],
-      ['Created', token => when(token.created_at)], ['Expires', token => when(token.expires_at)]] })]);
+      CREATED_COLUMN, ['Expires', token => when(token.expires_at)]] })]);

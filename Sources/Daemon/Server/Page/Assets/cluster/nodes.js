@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // The nodes: their list, and the view of one.
-import { action } from '../actions/action.js';
+import { action, ownName } from '../actions/action.js';
 import { at, get } from '../base/api.js';
 import { h } from '../base/dom.js';
-import { all, forget, isRead, keep, known, need, one, tasks } from '../base/state.js';
-import { bytes, cores, nodeState, plural, prose, state, taskState, when } from '../base/words.js';
+import { all, forget, isRead, keep, keyOf, known, need, one, tasks } from '../base/state.js';
+import { bytes, cores, nodeState, plural, prose, replicaName, state, taskState, when } from '../base/words.js';
 import { volumeLink } from '../data/files.js';
 import { move } from '../data/volumes.js';
 import { ownerLink } from '../monitoring/overview.js';
 import { findingCard } from '../monitoring/timeline.js';
 import { nodeCharts } from '../widgets/chart.js';
-import { attempt, empty, facts, note, overtaken, refused, small, waiting } from '../widgets/parts.js';
-import { table } from '../widgets/table.js';
-import { buttons, section } from '../widgets/views.js';
+import { anchor, attempt, facts, headerBar, ICON_ONLY, note, overtaken, proseNote, refused, small, waiting } from '../widgets/parts.js';
+import { linkColumn, table } from '../widgets/table.js';
+import { buttons, notFound, section } from '../widgets/views.js';
 import { discovery } from './discovery.js';
 import { addNode, nodeTabs } from './membership.js';
 import { profile } from './profile.js';
@@ -86,11 +86,11 @@ const lead = action({
 /** The data that only this node has in full. */
 function losses(_, node) {
   const { value, error } = need(`risks/${node.name}`, () => get('/v1/risks', { node: node.name }), { every: 5000 });
-  return value ? value.items.filter(item => item.if_node_dies.amount !== 'nothing').map(item => note('warn', h('p', prose(`Of ${item.kind} \`${item.name}\`, you lose ${item.if_node_dies.text}.`)))) : refused(error) || waiting();
+  return value ? value.items.filter(item => item.if_node_dies.amount !== 'nothing').map(item => proseNote('warn', `Of ${item.kind} \`${item.name}\`, you lose ${item.if_node_dies.text}.`)) : refused(error) || waiting();
 }
 
 export const remove = action({
-  label: 'Remove', icon: 'delete', title: node => `Remove node ${node.name}?`, test: 'remove-node', endpoint: 'DELETE /v1/nodes/{id}', when: hasOthers, view: losses, confirm: node => node.name,
+  label: 'Remove', icon: 'delete', title: node => `Remove node ${node.name}?`, test: 'remove-node', endpoint: 'DELETE /v1/nodes/{id}', when: hasOthers, view: losses, confirm: ownName,
   loses: node => `The node is permanently removed from the cluster. ${node.state === 'down' ? 'The data that only it has cannot return.' : 'If it still runs replicas, drain it first.'}`,
   done: (_, __, node) => { forget('node', node.name); location.hash = '#/nodes'; }, command: (_, node) => ['node', 'rm', node.name],
 });
@@ -99,25 +99,25 @@ const rebalance = action({
   label: 'Rebalance', title: 'Rebalance the replicas', submit: 'Move', wide: true, test: 'rebalance', formTest: 'rebalance-form', endpoint: 'POST /v1/rebalance', when: () => hasOthers() && !known.me.namespace,
   run: (_, __, request) => (request.isDryRun ? get('/v1/rebalance', { consistency: 'local' }) : request()),
   preview: ({ moves, under_way: moving }) => (moves.length
-    ? small(['App', 'From', 'To', 'Reason'], moves.slice(0, 200).map(step => ({ key: step.task, cells: [step.service === step.app ? step.app : `${step.app}/${step.service}`, step.from, step.to, prose(step.why)] })), { label: 'Replicas to move' })
+    ? small(['App', 'From', 'To', 'Reason'], moves.slice(0, 200).map(step => ({ key: step.task, cells: [step.service === step.app ? step.app : `${step.app}/${step.service}`, step.from, step.to, prose(step.why)] })), 'Replicas to move')
     : h('p', moving ? `${plural(moving, 'replica is', 'replicas are')} already moving.` : 'The replicas are already balanced.')),
   done: ({ moves }) => moves.length > 0 && 'Moving the replicas, one at a time.', command: () => ['app', 'rebalance'],
 });
 
-const part = node => (node.leader ? 'leader' : { voter: 'voter', standby: 'standby', observer: 'observer' }[node.role] ?? node.role);
+const part = node => (node.leader ? 'leader' : node.role);
 
 export const nodeList = () => [nodeTabs('nodes'), table({
-  id: 'nodes', label: 'Nodes', items: all('node'), isRead: isRead('node'), keyOf: node => node.name, href: nodeLink,
+  id: 'nodes', label: 'Nodes', items: all('node'), isRead: isRead('node'), keyOf, href: nodeLink,
   words: node => [node.name, node.address, node.public_address ?? '', node.state, node.role, ...Object.entries(node.labels).map(pair => pair.join('='))],
-  chips: [{ id: '', name: 'All' }, { id: 'look', name: 'Needs attention', fits: node => ['warn', 'bad'].includes(nodeState(node).tone) }],
+  chips: [{ id: 'look', name: 'Needs attention', fits: node => ['warn', 'bad'].includes(nodeState(node).tone) }],
   columns: [
-    { id: 'name', name: 'Name', width: 'minmax(120px, 1.5fr)', narrow: 'minmax(0, 1fr)', by: node => node.name, cell: node => h('a', { href: nodeLink(node) }, node.name) },
+    linkColumn(nodeLink, { width: 'minmax(120px, 1.5fr)' }),
     { id: 'state', name: 'State', width: '160px', narrow: '130px', by: node => node.state, cell: node => state(nodeState(node)) },
-    { id: 'tasks', name: 'Replicas', width: '80px', narrow: '64px', class: 'number', by: node => tasks().on.get(node.name)?.length ?? 0, cell: node => tasks().on.get(node.name)?.length ?? 0 },
+    { id: 'tasks', name: 'Replicas', width: '80px', narrow: '64px', class: 'number', by: node => tasks().on.get(node.name)?.length ?? 0 },
     { id: 'cpu', name: 'CPU', width: 'minmax(90px, 1fr)', by: node => nodeNow(node).cpu_percent ?? node.allocated.cpu_millis, cell: node => load(node).cpu },
     { id: 'memory', name: 'Memory', width: 'minmax(90px, 1fr)', by: node => nodeNow(node).memory_bytes ?? node.allocated.memory_bytes, cell: node => load(node).memory },
-    { id: 'role', name: 'Role', width: '90px', by: node => part(node), cell: part },
-    { id: 'address', name: 'Address', width: '130px', class: 'mono', by: node => node.address, cell: node => node.address },
+    { id: 'role', name: 'Role', width: '90px', by: part },
+    { id: 'address', name: 'Address', width: '130px', class: 'mono', by: node => node.address },
   ],
   tools: buttons([rebalance, addNode]),
 })];
@@ -129,19 +129,19 @@ const tags = node => h('div.tags',
 
 export function nodeView(name) {
   const node = one('node', name);
-  if (!node) return { title: name, body: isRead('node') ? empty(`Node \`${name}\` was not found.`) : waiting() };
+  if (!node) return notFound('node', 'Node', name);
   const here = tasks().on.get(name) ?? [], member = known.cluster?.members.find(other => other.name === name), volumes = all('volume').filter(volume => volume.node === name);
   // A node's findings and metrics cover all namespaces.
   const seesAll = !known.me.namespace, held = (seesAll && need(`why/node/${name}`, () => get(at('why/node', node)), { every: 10_000 }).value?.findings) || [];
   return {
-    title: name, label: `Node ${name}`, head: state(nodeState(node)), tools: [buttons([activate, cordon, drain, profile], node), remove.button(node, { bare: true, kind: 'quiet' })],
+    title: name, label: `Node ${name}`, head: state(nodeState(node)), tools: [buttons([activate, cordon, drain, profile], node), remove.button(node, ICON_ONLY)],
     body: h('div.pad', held.slice(0, 6).map(finding => findingCard(finding)), member?.refusal && note('bad', h('p', member.refusal)),
       seesAll && h('section', h('h3', 'Resource usage'), nodeCharts(node)),
       h('section', h('h3', `Replicas (${here.length})`), here.length ? small(['App', 'Replica', 'State', 'Started'], here.slice(0, 300).map(task => ({ key: task.id, cells: [
-        h('a', { href: ownerLink(task) }, task.app), `${task.service === task.app ? '' : `${task.service} `}${task.replica ?? task.id.slice(0, 6)}`, state(taskState(task)), when(task.started_at)] }))) : h('p.dim', 'No replicas.')),
+        anchor(ownerLink(task), task.app), replicaName(task), state(taskState(task)), when(task.started_at)] }))) : h('p.dim', 'No replicas.')),
       volumes.length > 0 && section({ title: 'Volumes', heading: 'h3', items: volumes.slice(0, 300), rowActions: [move],
-        columns: [['Name', volume => h('a', { href: volumeLink(volume) }, volume.name)], ['Used by', volume => volume.used_by.join(', ') || h('span.dim', 'none')]] }),
-      h('section', { 'data-test': 'labels' }, h('header.split', h('h3', 'Labels and taints'), h('div.tools', buttons([addLabel, addTaint], node))), tags(node)),
+        columns: [['Name', volume => anchor(volumeLink(volume), volume.name)], ['Used by', volume => volume.used_by.join(', ') || h('span.dim', 'none')]] }),
+      h('section', { 'data-test': 'labels' }, headerBar(h('h3', 'Labels and taints'), buttons([addLabel, addTaint], node)), tags(node)),
       discovery(node),
       h('section', h('h3', 'Details'), facts([['Address', h('code', node.address)],
         ['Public address', node.public_addresses ? h('code', node.public_addresses.join(', ')) : h('span.dim', 'unknown'), ' ', buttons([setPublicAddress], node)],

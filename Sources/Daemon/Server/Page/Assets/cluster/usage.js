@@ -3,10 +3,11 @@
 import { h } from '../base/dom.js';
 import { known } from '../base/state.js';
 import { bytes, cores, percent } from '../base/words.js';
+import { barFill, pageLink } from '../widgets/parts.js';
 
-export const nodeLink = node => `#/nodes/${encodeURIComponent(node.name ?? node)}`;
+export const nodeLink = node => pageLink('nodes', node.name ?? node);
 
-const used = (part, whole, text) => h('span.bar-of', { class: part / whole > 0.9 ? 'full' : '', title: text }, h('i', { style: { width: `${Math.min(100, whole ? part / whole * 100 : 0)}%` } }), h('b', text));
+const used = (part, whole, text) => h('span.bar-of', { class: part / whole > 0.9 ? 'full' : '', title: text }, barFill(Math.min(100, whole ? part / whole * 100 : 0)), h('b', text));
 
 export const nodeNow = node => known.use?.[node.name] ?? {};
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // The backups of a volume: schedules, single backups, tests and restores.
-import { action, flags, inNamespace, then } from '../actions/action.js';
-import { at, get } from '../base/api.js';
+import { action, flags, inNamespace, ownName, then } from '../actions/action.js';
+import { at, errorWithAdvice, getObject, ifMissing } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { followLines, inBackground, isWorking, mayCopy, progress } from '../base/session.js';
 import { can, keyOf, need, one, renew } from '../base/state.js';
 import { bytes, moment, plural, when } from '../base/words.js';
-import { note, refused, why } from '../widgets/parts.js';
+import { headerBar, note, refused, why } from '../widgets/parts.js';
 import { buttons, live, section } from '../widgets/views.js';
 import { bucketFlags, bucketOf, chosenKeep, createsField, keepField, PUT_SECRET, storeKeysCommand, targetFields, targetValues } from './buckets.js';
 
@@ -40,7 +40,7 @@ export const backUp = action({
     work(volume, 'Backing up', async count => {
       const { file, reason } = JSON.parse(await followLines(session, count));
       made.set(keyOf(volume), [file, ...made.get(keyOf(volume)) ?? []]);
-      if (reason) throw Object.assign(new Error(reason.message), { hint: reason.hint, actions: reason.actions });
+      if (reason) throw errorWithAdvice(reason.message, reason);
     }, `Backed up \`${volume.name}\`.`);
   },
   command: (values, volume) => [storeKeysCommand(values, volume), command(volume, orderFlags(values))],
@@ -120,7 +120,7 @@ const testBackup = action({
     const session = await request({ body: { from: volume.file.path, test: true } });
     work(volume, 'Testing the backup', async count => {
       const { reason } = JSON.parse(await followLines(session, count));
-      if (reason) throw Object.assign(new Error(reason.message), { hint: reason.hint, actions: reason.actions });
+      if (reason) throw errorWithAdvice(reason.message, reason);
     }, 'The backup can be restored.');
   },
   command: (_, volume) => command(volume, { test: true }, volume.file.path),
@@ -128,7 +128,7 @@ const testBackup = action({
 
 const deleteOldData = action({
   ...shared, label: 'Delete', title: 'Delete the backups of this earlier data?', test: 'delete-backups', endpoint: 'DELETE /v1/volumes/{name}/backups/files',
-  when: ({ file, data_id }) => file.data_id && data_id && file.data_id !== data_id, query: (_, { file }) => ({ data_id: file.data_id }), confirm: volume => volume.name,
+  when: ({ file, data_id }) => file.data_id && data_id && file.data_id !== data_id, query: (_, { file }) => ({ data_id: file.data_id }), confirm: ownName,
   loses: ({ file }) => `The volume now has other data. All backups with the data ID \`${file.data_id}\` are deleted from all targets for good.`,
   done: ({ items }, _, volume) => { made.delete(keyOf(volume)); return `Deleted ${plural(items.length, 'backup')}.`; }, command: (_, volume) => command(volume, { 'delete-data': volume.file.data_id }),
 });
@@ -136,11 +136,11 @@ const deleteOldData = action({
 /** A part of the volume's view. */
 export function backups(volume) {
   if (!can('GET /v1/volumes/{name}/backups')) return null;
-  const read = () => get(at('volumes', volume, 'backups'), { namespace: volume.namespace, look: true, consistency: 'local' }).catch(error => { if (error.status !== 404) throw error; return {}; });
+  const read = () => getObject('volumes', volume, 'backups', { look: true, consistency: 'local' }).catch(ifMissing({}));
   const found = need(workKey(volume), read, { every: 30_000 }), { files: listed = [], faults = [], schedules = [] } = found.value ?? {};
   const files = [...(made.get(keyOf(volume)) ?? []).filter(file => !listed.some(other => other.path === file.path)), ...listed], { proof } = volume;
   return h('section', { 'data-test': 'backups' },
-    h('header.split', h('h3', 'Backups'), h('div.tools', buttons([addSchedule, restoreOther], volume), !volume.lost && backUp.button({ ...volume, rule: schedules.find(isOwnRule)?.rule }))),
+    headerBar(h('h3', 'Backups'), buttons([addSchedule, restoreOther], volume), !volume.lost && backUp.button({ ...volume, rule: schedules.find(isOwnRule)?.rule })),
     progress(workKey(volume)), refused(found.error), faults.map(fault => why(fault)), schedules.map(({ reason }) => why(reason, 'bad')),
     proof && (why(proof.reason, 'bad') || note('good', h('p', 'A backup passed its test (', when(proof.at), ').'))),
     schedules.length > 0 && section({ label: 'Schedules', test: 'schedules', items: schedules.map(({ rule, next_at, last_at }) => ({ ...volume, rule, next_at, last_at })), key: ({ rule }) => rule.directory, rowActions: [editSchedule, endSchedule],

@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 // PostgreSQL databases: their members, connections, backups and upgrades.
-import { action, coresText, flags, inNamespace, secondsText, sizeText } from '../actions/action.js';
-import { appLink } from '../apps/apps.js';
-import { at, get } from '../base/api.js';
+import { action, addition, coresText, deletion, fileTextField, flags, inNamespace, inOwnNamespace, namespaceChoice, ownName, secondsText, sizeText } from '../actions/action.js';
+import { appLink, appLinks } from '../apps/apps.js';
+import { at, fieldError, get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { download, follow, inBackground, isWorking, mayCopy, progress } from '../base/session.js';
-import { all, can, keyOf, known, need, one } from '../base/state.js';
-import { bytes, moment, prose, shortImage, span, state, when } from '../base/words.js';
+import { all, can, keyOf, need, one, ownNamespace } from '../base/state.js';
+import { bytes, capitalised, findService, moment, shortImage, span, state, when } from '../base/words.js';
 import { nodeLink } from '../cluster/usage.js';
 import { gitNotice } from '../deploy/plan.js';
-import { copyable, facts, note, refused, why } from '../widgets/parts.js';
+import { anchor, busyNote, copyable, facts, headerBar, namespaceTag, note, objectLink, pageLink, proseNote, refused, why } from '../widgets/parts.js';
 import { buttons, detailPage, listPage, section } from '../widgets/views.js';
 import { bucketFlags, bucketOf, chosenKeep, DEFAULT_KEEP, keepField, keysOf, PUT_SECRET, storeKeysCommand, targetFields, targetValues } from './buckets.js';
 
 const PROGRAM = ['/.hivemind/bin/python3', '-m', 'replica'], PIECE_BYTES = 1 << 20, DEFAULT_REPLICAS = 3;
 const tones = { healthy: 'good', starting: 'busy', degraded: 'warn', unavailable: 'bad' };
-const status = database => state({ tone: tones[database.status] ?? 'idle', word: database.status.replace(/^./, letter => letter.toUpperCase()) });
-const link = database => `#/databases/${encodeURIComponent(database.namespace)}/${encodeURIComponent(database.name)}`;
+const status = database => state({ tone: tones[database.status] ?? 'idle', word: capitalised(database.status) });
+const link = database => objectLink('databases', database);
 const appOf = (database, name = database.app) => one('app', `${database.namespace}/${name}`);
 const primaryOf = database => database.members.find(member => member.role === 'primary');
 const isUpgrading = ({ upgrade }) => Boolean(upgrade) && !['finished', 'failed'].includes(upgrade.phase);
@@ -24,14 +24,13 @@ const hasTarget = database => Boolean(database.backup || database.targets?.lengt
 const workKey = database => `database/${keyOf(database)}`;
 const verb = (word, database, ...rest) => ['database', word, database.name, rest, inNamespace(database)];
 const shared = { renew: 'databases', example: { subject: { name: 'db', namespace: 'shop', app: 'db', secret: 'db.url', members: [], member: 'db.2' } } };
-const namespaceField = { label: 'Namespace', pick: 'namespace', when: () => !known.me.namespace };
 
 export const create = action({
-  ...shared, label: 'New database', icon: 'plus', kind: 'primary', test: 'new-database', submit: 'Create', endpoint: 'PUT /v1/databases/{name}', creates: true,
+  ...shared, label: 'New database', ...addition, test: 'new-database', submit: 'Create', endpoint: 'PUT /v1/databases/{name}', creates: true,
   text: 'A PostgreSQL database with automatic failover. Its passwords are generated and stored as secrets.',
-  values: () => ({ namespace: known.me.namespace ?? 'default', replicas: Math.min(DEFAULT_REPLICAS, all('node').length || 1), synchronous: true }),
+  values: () => ({ namespace: ownNamespace(), replicas: Math.min(DEFAULT_REPLICAS, all('node').length || 1), synchronous: true }),
   fields: {
-    name: { label: 'Name', placeholder: 'db' }, namespace: namespaceField,
+    name: { label: 'Name', placeholder: 'db' }, namespace: namespaceChoice,
     replicas: { label: 'Replicas', required: true, hint: 'Including the primary. With three, the database survives the loss of a node.' },
     image: { label: 'Image', mono: true, placeholder: 'default', hint: 'Any image with PostgreSQL 13 or later, such as `postgres:18`.' },
     synchronous: { label: 'Wait for a standby at each commit', advanced: true, hint: 'Otherwise a failover can lose the last commits.' },
@@ -67,7 +66,7 @@ const connect = action({
   },
   view: (values, database) => values.app && appOf(database, values.app) && [gitNotice(appOf(database, values.app)), composeLines(values, database)],
   async run({ app: name, service, variable }, database, request) {
-    const app = await get(at('apps', name), { namespace: database.namespace }), { spec } = app.services.find(other => other.name === service) ?? app.services[0];
+    const app = await get(at('apps', name), { namespace: database.namespace }), { spec } = findService(app, service) ?? app.services[0];
     const secrets = [...(spec.secrets ?? []).filter(secret => secret.variable !== variable), { name: urlSecret(database), variable }];
     return request({ path: { name }, headers: { 'If-Match': `"${app.version}"` }, body: { services: [], patches: [{ service: spec.name, fields: { secrets, environment: { [variable]: null } } }] } });
   },
@@ -90,18 +89,18 @@ const switchover = action({
 });
 const forcePromotion = action({
   ...promotion, label: 'Force promotion', test: 'force-switchover', when: database => !database.primary && database.status === 'unavailable' && !database.lost,
-  loses: 'The commits that this replica lacks are lost for good.', confirm: database => database.name,
+  loses: 'The commits that this replica lacks are lost for good.', confirm: ownName,
   body: (_, { member }) => ({ to: member, force: true }), command: (_, database) => verb('switchover', database, flags({ to: database.member, force: true })),
 });
 
 // MARK: Backups
 
 const bucketFields = to => ({ ...targetFields({ hint: 'An S3 bucket, as `s3://BUCKET/PREFIX`.', check: url => !url.startsWith('s3://') && 'Enter a URL that starts with `s3://`.', ...to }), password: false,
-  authority: { label: 'CA certificate of the endpoint', widget: 'area', rows: 3, upload: true, advanced: true, hint: 'In PEM format. Only needed for a private CA.', when: values => values.to } });
+  authority: { label: 'CA certificate of the endpoint', ...fileTextField, advanced: true, hint: 'In PEM format. Only needed for a private CA.', when: values => values.to } });
 const repositoryFlags = values => ({ ...bucketFlags(values), 'ca-file': values.authority && 'ca.pem' });
 
 async function repositoryOf(values, request) {
-  if (!values.credentials && !keysOf(values)) throw Object.assign(new Error('Choose a secret, or enter the keys.'), { field: can(PUT_SECRET) ? 'access_key' : 'credentials' });
+  if (!values.credentials && !keysOf(values)) throw fieldError(can(PUT_SECRET) ? 'access_key' : 'credentials', 'Choose a secret, or enter the keys.');
   return { url: values.to, bucket: await bucketOf(values, request), authority: values.authority };
 }
 
@@ -136,14 +135,14 @@ const run = (task, words, input) => ({ task, purpose: { run: { command: [...PROG
 /** Where another database keeps its backups. Its latest commits are archived first. */
 async function backupsOf(name, database, request) {
   const other = await get(at('databases', name), { namespace: database.namespace }), task = primaryOf(other)?.task;
-  if (!hasTarget(other)) throw Object.assign(new Error('This database has no backups.'), { field: 'source' });
+  if (!hasTarget(other)) throw fieldError('source', 'This database has no backups.');
   if (task) await follow(await request({ endpoint: 'POST /v1/sessions', body: run(task, other.backup ? ['archive'] : ['archive', 'cluster']) }), () => {});
   return other.backup ? { repository: other.backup.repository } : { from_cluster: true };
 }
 
 const restoring = {
   ...shared, title: database => `Restore ${database.name}`, submit: 'Restore', formTest: 'restore-form', endpoint: 'POST /v1/databases/{name}/restore', sometimes: [PUT_SECRET, 'POST /v1/sessions'],
-  when: database => !database.job?.running && mayCopy(), confirm: database => database.name,
+  when: database => !database.job?.running && mayCopy(), confirm: ownName,
   text: 'The database keeps serving while the backup is restored beside its data. It switches only if the recovery succeeds.',
   loses: (database, { to_time, origin }) => `The data of \`${database.name}\` is replaced with the state at ${to_time ? moment(to_time) : 'the last archived change'}. ${['own', 'cluster'].includes(origin) ? 'All later changes are lost.' : 'All its present data is lost.'}`,
   values: database => ({ ...targetValues(), origin: database.origin ?? (hasTarget(database) ? 'own' : 'bucket'), to_time: database.until }),
@@ -167,7 +166,7 @@ const restoreBackup = action({ ...restoring, label: 'Restore', test: 'restore-ba
 
 const startEmpty = action({
   ...shared, label: 'Start empty', title: database => `Start ${database.name} without its data?`, test: 'start-empty', endpoint: 'POST /v1/databases/{name}/restore', when: database => database.lost,
-  loses: 'The database gives up its lost data. Its backups stay in their targets.', confirm: database => database.name, body: () => ({ empty: true }), command: (_, database) => verb('restore', database, '--empty'),
+  loses: 'The database gives up its lost data. Its backups stay in their targets.', confirm: ownName, body: () => ({ empty: true }), command: (_, database) => verb('restore', database, '--empty'),
 });
 
 // MARK: Dumps
@@ -217,7 +216,7 @@ const upgrade = action({
 const undoUpgrade = action({
   ...upgrading, label: database => (isUpgrading(database) ? 'Cancel the upgrade' : 'Undo the upgrade'), test: 'undo-upgrade', when: database => (isUpgrading(database) || database.old_data) && mayCopy(),
   loses: database => (isUpgrading(database) ? 'The database returns to its previous image and data.' : `The database returns to \`${database.old_data.image}\`. All writes since ${moment(database.old_data.until)} are lost.`),
-  confirm: database => database.name, body: () => ({ undo: true }), command: (_, database) => verb('upgrade', database, '--undo'),
+  confirm: ownName, body: () => ({ undo: true }), command: (_, database) => verb('upgrade', database, '--undo'),
 });
 
 const deleteOldData = action({
@@ -227,8 +226,8 @@ const deleteOldData = action({
 
 const DELETE_DATA = 'DELETE /v1/databases/{name}/data';
 const remove = action({
-  ...shared, label: 'Delete', icon: 'delete', title: database => `Delete database ${database.name}?`, submit: 'Delete', test: 'delete', endpoint: 'DELETE /v1/apps/{name}', sometimes: [DELETE_DATA],
-  when: database => appOf(database)?.services.length === 1, confirm: database => database.name,
+  ...shared, ...deletion, title: database => `Delete database ${database.name}?`, submit: 'Delete', endpoint: 'DELETE /v1/apps/{name}', sometimes: [DELETE_DATA],
+  when: database => appOf(database)?.services.length === 1, confirm: ownName,
   fields: { withData: { label: 'Also delete its data', widget: 'check', when: mayCopy } },
   loses: (_, { withData }) => (withData ? 'The database, its volumes with all data, and its secrets are deleted for good. Its backups stay in their bucket.'
     : 'Apps can no longer connect. The data is kept: a new database with the same name gets it back.'),
@@ -242,7 +241,7 @@ const remove = action({
 
 const deleteData = action({
   ...shared, label: 'Delete leftover data', title: 'Delete the data of a deleted database', submit: 'Delete', test: 'delete-data', endpoint: DELETE_DATA, when: mayCopy,
-  values: () => ({ namespace: known.me.namespace ?? 'default' }), fields: { name: 'Name of the deleted database', namespace: namespaceField },
+  values: inOwnNamespace, fields: { name: 'Name of the deleted database', namespace: namespaceChoice },
   loses: 'Its volumes with all data, and its secrets, are deleted for good. Its backups stay in their bucket.',
   done: (_, values) => `Deleting the data of \`${values.name}\`.`, command: values => verb('delete', values, '--volumes'),
 });
@@ -255,26 +254,25 @@ export function databaseList() {
   const found = need('databases', () => get('/v1/databases'), { every: 4000, isLive: true });
   return [refused(found.error), listPage({
     id: 'databases', title: 'Databases', items: found.value?.items, href: link, actions: [deleteData, create], none: 'No databases yet.',
-    columns: [['Name', database => [database.name, database.namespace !== 'default' && h('small', database.namespace)]], ['Status', status], ['Image', database => shortImage(database.image)],
+    columns: [['Name', database => [database.name, namespaceTag(database)]], ['Status', status], ['Image', database => shortImage(database.image)],
       ['Replicas', database => database.replicas], ['Primary on', database => database.primary_node ?? '–'],
       ['Last backup', database => (newestBackup(database) ? when(newestBackup(database)) : h('span.short-of', 'none')), { by: database => newestBackup(database) ?? '' }]],
   })];
 }
 
-const busy = text => note('busy', h('p', { role: 'status' }, prose(text)));
 const withProgress = (text, { progress: step }) => `${text}${step ? `: ${step}` : '…'}`;
 const warnings = notes => (notes ?? []).map(message => why({ message }));
 
 function jobNote({ job }) {
   if (!job) return null;
-  if (job.running) return busy(withProgress(job.kind === 'backup' ? 'Backing up' : 'Restoring', job));
+  if (job.running) return busyNote(withProgress(job.kind === 'backup' ? 'Backing up' : 'Restoring', job));
   if (job.error) return why({ message: `The last ${job.kind} failed: ${job.error}`, hint: job.kind === 'backup' ? 'Check the bucket, its endpoint and its keys.' : 'The data was not changed.' }, 'bad');
   return job.kind === 'restore' && [note('good', h('p', job.result?.reached_at ? `Restored to ${moment(job.result.reached_at)}.` : 'Restored.')), warnings(job.result?.notes)];
 }
 
 function verificationNote({ verification }) {
   if (!verification) return null;
-  if (verification.running) return busy(withProgress('Verifying the backups', verification));
+  if (verification.running) return busyNote(withProgress('Verifying the backups', verification));
   return verification.error ? why({ message: `The verification failed: ${verification.error}` }, 'bad') : note('good', h('p', 'The backups can be restored. Verified ', when(verification.started_at), '.'));
 }
 
@@ -283,19 +281,19 @@ const phases = { checking: 'checking the schema', copying: 'copying the data; th
 function upgradeNote(database) {
   if (!database.upgrade) return null;
   const { kind, phase, image, error, notes } = database.upgrade, name = `The ${{ check: 'check of', upgrade: 'upgrade to', undo: 'return to' }[kind]} \`${image}\``;
-  if (isUpgrading(database)) return busy(`${name} is ${phases[phase]}…`);
+  if (isUpgrading(database)) return busyNote(`${name} is ${phases[phase]}…`);
   return [error ? why({ message: `${name} failed: ${error}` }, 'bad') : why({ message: `${name} has succeeded.` }, 'good'), warnings(notes)];
 }
 
 function connection(database) {
   const uses = app => app.services.some(service => service.spec.secrets?.some(secret => [database.secret, database.app_secret].includes(secret.name)));
   const apps = all('app').filter(app => app.namespace === database.namespace && uses(app));
-  const secret = name => name && h('a', { href: `#/secrets/${encodeURIComponent(database.namespace)}/${encodeURIComponent(name)}` }, name);
+  const secret = name => name && anchor(pageLink('secrets', database.namespace, name), name);
   return h('section', { 'data-test': 'connection' }, h('header.split', h('h3', 'Connection'), connect.button(database)),
     h('div.fields', [['Primary', database.host], ['Readers', database.reader_host]].map(([name, host]) => h('div.field', h('span.dim', name), copyable(host)))),
     facts([['Port', database.port], ['SQL database', database.database],
       ['URL for apps', secret(database.app_secret)], ['URL of the superuser', secret(database.secret)],
-      ['Connected apps', apps.length ? apps.map((app, index) => [index > 0 && ', ', h('a', { href: appLink(app) }, app.name)]) : 'none']]));
+      ['Connected apps', apps.length ? appLinks(apps) : 'none']]));
 }
 
 const roles = { primary: 'Primary', sync: 'Synchronous standby', replica: 'Standby' };
@@ -303,7 +301,7 @@ const members = database => section({
   title: 'Members', heading: 'h3', test: 'members', actions: [scale], subject: database, rowActions: [switchover, forcePromotion], key: row => row.member,
   items: database.members.map(row => ({ ...database, member: row.name, row })),
   columns: [['Name', ({ row }) => row.name], ['Role', ({ row }) => roles[row.role]], ['State', ({ row }) => state({ tone: ['running', 'streaming'].includes(row.state) ? 'good' : 'busy', word: row.state })],
-    ['Node', ({ row }) => row.node && h('a', { href: nodeLink(row.node) }, row.node)], ['Lag', ({ row }) => bytes(row.lag_bytes)]],
+    ['Node', ({ row }) => row.node && anchor(nodeLink(row.node), row.node)], ['Lag', ({ row }) => bytes(row.lag_bytes)]],
 });
 
 /** A backup ends somewhere within the second that it reports. */
@@ -311,8 +309,8 @@ const justAfter = time => new Date(Date.parse(time) + 1000).toISOString();
 
 function backups(database) {
   const { backup, targets = [] } = database;
-  return h('section', { 'data-test': 'backups' }, h('header.split', h('h3', 'Backups'), h('div.tools', buttons([backupSettings, backUp, verify, restore, endBackups], database))),
-    jobNote(database), verificationNote(database), !hasTarget(database) && note('warn', h('p', 'This database has no backups.')),
+  return h('section', { 'data-test': 'backups' }, headerBar(h('h3', 'Backups'), buttons([backupSettings, backUp, verify, restore, endBackups], database)),
+    jobNote(database), verificationNote(database), !hasTarget(database) && proseNote('warn', 'This database has no backups.'),
     backup?.declared && h('p.dim', 'Its Compose file declares these settings, and its next deploy replaces a change.'),
     backup && facts([['Full backup', backup.schedule ? h('code', backup.schedule) : `every ${span(backup.every_seconds)}`], ['Full backups kept', chosenKeep(backup) ?? DEFAULT_KEEP]]),
     targets.map(target => [target.fault && why({ message: target.fault }, 'bad'), warnings(target.notes), section({
@@ -322,15 +320,15 @@ function backups(database) {
       columns: [['Finished', ({ file }) => moment(file.finished_at)], ['Type', ({ file }) => (file.type === 'full' ? 'full' : 'incremental')], ['Size', ({ file }) => bytes(file.size_bytes)]] })]));
 }
 
-const version = database => h('section', { 'data-test': 'version' }, h('header.split', h('h3', 'Version'), h('div.tools', buttons([upgrade, undoUpgrade, deleteOldData], database))), upgradeNote(database),
+const version = database => h('section', { 'data-test': 'version' }, headerBar(h('h3', 'Version'), buttons([upgrade, undoUpgrade, deleteOldData], database)), upgradeNote(database),
   facts([['PostgreSQL', database.version], ['Image', h('code', shortImage(database.image))], database.old_data && ['Old data', `${database.old_data.image}, until ${moment(database.old_data.until)}`],
-    ['Logs and settings', h('a', { href: appLink({ name: database.app, namespace: database.namespace }) }, `app ${database.app}`)]]),
+    ['Logs and settings', anchor(appLink({ name: database.app, namespace: database.namespace }), `app ${database.app}`)]]),
   appOf(database)?.services.length > 1 && h('p.dim', 'To delete this database, remove its service from the app\'s Compose file.'));
 
 export function databaseView(namespace, name) {
   const found = need(`databases/${namespace}/${name}`, () => get(at('databases', name), { namespace }), { every: 1500 });
   if (found.error?.status === 404 || (found.error && !found.value)) return { title: name, body: h('div.pad', refused(found.error)) };
   return detailPage({ title: name, object: found.value, head: status, actions: [startEmpty, importDump, exportDump, remove],
-    body: database => [refused(found.error), database.problems.map(problem => why(problem)), database.switchover_to && busy(`Switching over to \`${database.switchover_to}\`…`), progress(workKey(database)),
+    body: database => [refused(found.error), database.problems.map(problem => why(problem)), database.switchover_to && busyNote(`Switching over to \`${database.switchover_to}\`…`), progress(workKey(database)),
       connection(database), members(database), backups(database), version(database)] });
 }

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 // The files of a volume: browse, download, upload, edit and delete.
-import { action, inNamespace, raw, then } from '../actions/action.js';
-import { at, get } from '../base/api.js';
+import { action, commandOn, inNamespace, raw, then } from '../actions/action.js';
+import { at, errorWithAdvice, fieldError, get, getObject } from '../base/api.js';
 import { draw, h } from '../base/dom.js';
 import { download, follow, mayCopy } from '../base/session.js';
 import { all, can, isRead, keyOf, known, need } from '../base/state.js';
 import { Member } from '../base/tar.js';
 import { bytes, count, plural, prose, when } from '../base/words.js';
-import { empty, refused, small, waiting } from '../widgets/parts.js';
+import { anchor, empty, ICON_ONLY, loadState, objectLink, small, waiting } from '../widgets/parts.js';
 import { buttons } from '../widgets/views.js';
 
 const EDITABLE_BYTES = 1 << 20;
 /** The open directory of each volume. */
 const opened = new Map();
 
-export const volumeLink = volume => `#/volumes/${encodeURIComponent(volume.namespace)}/${encodeURIComponent(volume.name)}`;
+export const volumeLink = volume => objectLink('volumes', volume);
 
 // The subject of these actions is the volume with the `path` of a file or directory in it.
 const shared = { renew: ['files/', 'volume/'], when: mayCopy, example: { subject: { name: 'data', namespace: 'shop', path: 'conf/app.ini' }, current: { data: '' } } };
@@ -27,7 +27,7 @@ const READ = 'POST /v1/volumes/{name}/files', WRITE = 'PUT /v1/volumes/{name}/fi
 const downloadAll = action({
   ...shared, label: 'Download all', icon: 'save', kind: 'quiet', test: 'download-all', endpoint: READ,
   run: (_, volume, request) => download(`${volume.name}.tar`, async keep => follow(await request({ query: { to: 'read' } }), keep)),
-  command: (_, volume) => ['volume', 'backup', volume.name, inNamespace(volume)],
+  command: commandOn('volume', 'backup'),
 });
 
 const downloadFile = action({
@@ -52,7 +52,7 @@ const upload = action({
       await request({ query: { path: inside(folder, file.name) }, body: file, headers: !replaces && { 'If-None-Match': '*' } })
         .catch(error => { if (error.status !== 412) throw error; taken.push(`\`${file.name}\``); });
     }
-    if (taken.length) throw Object.assign(new Error(`Not uploaded, because the name is in use: ${taken.join(', ')}`), { field: 'replaces' });
+    if (taken.length) throw fieldError('replaces', `Not uploaded, because the name is in use: ${taken.join(', ')}`);
   },
   done: (_, values) => `Uploaded ${plural(values.files.length, 'file')}.`,
   command: (values, volume) => values.files.map((file, index) => [index > 0 && then, putCommand(volume, inside(values.folder, file.name), file.name)]),
@@ -66,7 +66,7 @@ function textOf(current) {
   try {
     if (!contentOf(current).includes(0)) return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(contentOf(current));
   } catch { /* It is not UTF-8. */ }
-  throw Object.assign(new Error('This file is not text.'), { hint: 'Download it, and upload the new version.' });
+  throw errorWithAdvice('This file is not text.', { hint: 'Download it, and upload the new version.' });
 }
 
 const newFile = action({
@@ -100,23 +100,23 @@ export function appFiles(app, name, link) {
   if (!volumes.length) return isRead('volume') ? empty('This app has no volumes.', h('p.dim', prose('To access other files of a replica, use its shell or `hivemind cp`.'))) : waiting();
   const volume = volumes.find(other => other.name === name) ?? volumes[0], places = [...new Set(mounts.filter(mount => isOf(mount, volume)).map(mount => mount.target))];
   return h('div.pad', volumes.length > 1 && h('select', { 'aria-label': 'Volume', value: volume.name, onchange: event => { location.hash = link(event.target.value); } }, volumes.map(other => h('option', { key: other.name, value: other.name }, other.name))),
-    h('p', { 'data-test': 'mounted' }, 'Volume ', h('a', { href: volumeLink(volume) }, volume.name), ' is mounted at ', h('code', places.join(', ')), '.'), files(volume));
+    h('p', { 'data-test': 'mounted' }, 'Volume ', anchor(volumeLink(volume), volume.name), ' is mounted at ', h('code', places.join(', ')), '.'), files(volume));
 }
 
 /** A part of the view of a volume, and of an app. */
 export function files(volume) {
   if (!can('GET /v1/volumes/{name}/files') || known.me.without?.includes('secret')) return null;
   const key = keyOf(volume), path = opened.get(key) ?? '', parts = path.split('/').filter(Boolean);
-  const found = need(`files/${key}/${path}`, () => get(at('volumes', volume, 'files'), { namespace: volume.namespace, path, consistency: 'local' }), { every: 15_000 });
+  const found = need(`files/${key}/${path}`, () => getObject('volumes', volume, 'files', { path, consistency: 'local' }), { every: 15_000 });
   const go = (label, names, props) => h('button.text', { type: 'button', onclick: () => { opened.set(key, names.join('/')); draw(); }, ...props }, label);
   const row = file => ({ key: file.name, 'data-row': file.name, cells: [
     file.kind === 'directory' ? go(`${file.name}/`, [...parts, file.name], { 'data-test': 'directory-of-volume' }) : h('span.mono', file.name),
     { file: bytes(file.size_bytes), directory: '' }[file.kind] ?? file.kind, when(file.modified_at),
-    h('span.tools', buttons([editFile, downloadFile, deleteFile], { ...volume, id: `${volume.name}/${file.name}`, file, path: inside(path, file.name) }, { bare: true, kind: 'quiet' }))] });
+    h('span.tools', buttons([editFile, downloadFile, deleteFile], { ...volume, id: `${volume.name}/${file.name}`, file, path: inside(path, file.name) }, ICON_ONLY))] });
   return h('section', { 'data-test': 'files' }, h('header.split', h('h3', 'Files'), found.value && h('div.tools', buttons([newFile, upload, downloadAll], { ...volume, path }))),
     parts.length > 0 && h('p.mono', go(volume.name, []), parts.map((name, index) => [' / ', index === parts.length - 1 ? h('b', name) : go(name, parts.slice(0, index + 1), { key: index })])),
     // A volume is on no node until an app has used it.
-    found.error?.status === 409 ? h('p.dim', prose(found.error.message)) : refused(found.error), !found.value && !found.error && waiting(),
-    found.value && (found.value.items.length ? small(['Name', 'Size', 'Modified', ''], found.value.items.map(row), { label: `Files in /${path}` }) : h('p.dim', 'This directory is empty.')),
+    found.error?.status === 409 ? h('p.dim', prose(found.error.message)) : loadState(found),
+    found.value && (found.value.items.length ? small(['Name', 'Size', 'Modified', ''], found.value.items.map(row), `Files in /${path}`) : h('p.dim', 'This directory is empty.')),
     found.value?.count > found.value?.items.length && h('p.dim', `Showing the first ${count(found.value.items.length)} of ${count(found.value.count)}.`));
 }

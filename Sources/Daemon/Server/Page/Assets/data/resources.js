@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Custom resources and their kinds.
-import { action, flags, inNamespace, raw } from '../actions/action.js';
+import { action, deletion, flags, inNamespace, ownName, raw } from '../actions/action.js';
 import { appLink } from '../apps/apps.js';
 import { at, get } from '../base/api.js';
 import { h } from '../base/dom.js';
-import { known, need } from '../base/state.js';
+import { known, need, ownNamespace } from '../base/state.js';
 import { prose, state, when } from '../base/words.js';
-import { button, empty, facts, note, refused, small, waiting } from '../widgets/parts.js';
-import { table } from '../widgets/table.js';
+import { anchor, button, empty, facts, goesTo, note, pageLink, refused, small, waiting } from '../widgets/parts.js';
+import { linkColumn, table, tableItems } from '../widgets/table.js';
 import { buttons, section } from '../widgets/views.js';
 
 // Stands for the namespace of a resource with cluster scope. No namespace can have this name.
@@ -64,7 +64,7 @@ function resourceOf({ name, namespace, labels: given, ...content }, item, curren
 
 const create = action({
   ...applying, label: 'New', title: ({ kind }) => `New ${kind.kind}`, submit: 'Create', test: 'new-resource', creates: true, body: resourceOf,
-  values: ({ kind }) => ({ namespace: kind.scope === 'cluster' ? undefined : known.me.namespace ?? 'default' }),
+  values: ({ kind }) => ({ namespace: kind.scope === 'cluster' ? undefined : ownNamespace() }),
   fields: ({ kind }) => ({ name: 'Name', namespace: kind.scope !== 'cluster' && !known.me.namespace && { label: 'Namespace', pick: 'namespace' }, ...resourceFields }),
 });
 
@@ -74,14 +74,14 @@ const edit = action({
 });
 
 const remove = action({
-  ...shared, label: 'Delete', icon: 'delete', title: item => `Delete ${item.kind.kind} ${item.name}?`, test: 'delete', endpoint: 'DELETE /v1/resources/{kind}/{name}', when: item => !item.deletionTimestamp,
-  loses: 'The resources and apps that it owns are deleted too.', confirm: item => item.name, done: () => { location.hash = '#/resources'; }, command: (_, item) => ['resource', 'delete', named(item), inNamespace(item)],
+  ...shared, ...deletion, title: item => `Delete ${item.kind.kind} ${item.name}?`, endpoint: 'DELETE /v1/resources/{kind}/{name}', when: item => !item.deletionTimestamp,
+  loses: 'The resources and apps that it owns are deleted too.', confirm: ownName, done: goesTo('#/resources'), command: (_, item) => ['resource', 'delete', named(item), inNamespace(item)],
 });
 
 const NO_FINALIZERS = { metadata: { finalizers: null } };
 const finish = action({
   ...shared, label: 'Force the deletion', test: 'remove-finalizers', endpoint: 'PATCH /v1/resources/{kind}/{name}', when: item => item.deletionTimestamp, body: () => NO_FINALIZERS,
-  loses: 'The resource is deleted without waiting for its operator, which then may not clean up after it.', confirm: item => item.name,
+  loses: 'The resource is deleted without waiting for its operator, which then may not clean up after it.', confirm: ownName,
   command: (_, item) => ['resource', 'patch', named(item), flags({ patch: JSON.stringify(NO_FINALIZERS) }), inNamespace(item)],
 });
 
@@ -121,15 +121,15 @@ export function kindList() {
 export function resourceList() {
   const found = read(), kinds = found.value?.kinds ?? none;
   return [refused(found.error), table({
-    id: 'resources', label: 'Custom resources', items: found.value?.items ?? none, isRead: Boolean(found.value || found.error), keyOf: item => item.uid, href: link,
+    id: 'resources', label: 'Custom resources', ...tableItems(found), keyOf: item => item.uid, href: link,
     words: item => [item.name, item.namespace ?? '', item.kind.kind, ...labels(item)],
     columns: [
-      { id: 'name', name: 'Name', width: 'minmax(140px, 2fr)', narrow: 'minmax(0, 1fr)', by: item => item.name, cell: item => [h('a', { href: link(item) }, item.name), item.namespace && item.namespace !== 'default' && h('small', item.namespace)] },
-      { id: 'kind', name: 'Kind', width: 'minmax(100px, 1fr)', narrow: 'minmax(0, 1fr)', by: item => item.kind.kind, cell: item => item.kind.kind },
+      linkColumn(link),
+      { id: 'kind', name: 'Kind', width: 'minmax(100px, 1fr)', narrow: 'minmax(0, 1fr)', by: item => item.kind.kind },
       { id: 'status', name: 'Status', width: 'minmax(120px, 1fr)', narrow: '110px', by: item => status(item)?.word ?? '', cell: statusCell },
       { id: 'labels', name: 'Labels', width: 'minmax(120px, 2fr)', by: item => labels(item).join(), cell: item => labels(item).join(', ') },
-      { id: 'created', name: 'Created', width: '120px', by: item => item.creationTimestamp, cell: item => when(item.creationTimestamp) }],
-    tools: button('Kinds and new resources', { 'data-test': 'kinds-link', onclick: () => { location.hash = '#/kinds'; } }), none: empty(kinds.length ? `No resources of ${kinds.map(kind => kind.kind).join(', ')} yet.` : 'No custom resources yet.'),
+      { id: 'created', name: 'Created', width: '120px', by: item => item.creationTimestamp, format: when }],
+    tools: button('Kinds and new resources', { 'data-test': 'kinds-link', onclick: goesTo('#/kinds') }), none: empty(kinds.length ? `No resources of ${kinds.map(kind => kind.kind).join(', ')} yet.` : 'No custom resources yet.'),
   })];
 }
 
@@ -144,12 +144,12 @@ export function resourceView(kind, namespace, name) {
   const content = Object.entries(item.object).filter(([key]) => !['apiVersion', 'kind', 'metadata'].includes(key));
   return {
     title: name, label: `${item.kind.kind} ${name}`, head: status(item) && state(status(item)),
-    tools: isUsers(item.kind) ? buttons([edit, finish, remove], item) : h('a', { href: `#/databases/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}` }, 'Open the database'),
+    tools: isUsers(item.kind) ? buttons([edit, finish, remove], item) : anchor(pageLink('databases', namespace, name), 'Open the database'),
     body: h('div.pad', item.deletionTimestamp && note('warn', h('p', `The deletion waits for the finalizers ${item.finalizers.join(', ')}.`)),
       facts([['Kind', `${item.kind.kind} (${item.object.apiVersion})`], ['Namespace', item.namespace], ['Labels', labels(item).join(', ') || undefined], ['Generation', item.generation],
         ['Resource version', item.resourceVersion], ['Created', when(item.creationTimestamp)], ['Finalizers', item.finalizers?.join(', ')], ['Owners', links(owners)],
         ['Owned resources', links(dependents.map(other => [link(other), `${other.kind.kind} ${other.name}`]))]]),
-      apps.length > 0 && section({ title: 'Owned apps', heading: 'h3', items: apps.map(app => ({ ...item, id: app.name, app: app.name, href: appLink(app) })), rowActions: isUsers(item.kind) ? [release] : [], columns: [['App', row => h('a', { href: row.href }, row.app)]] }),
+      apps.length > 0 && section({ title: 'Owned apps', heading: 'h3', items: apps.map(app => ({ ...item, id: app.name, app: app.name, href: appLink(app) })), rowActions: isUsers(item.kind) ? [release] : [], columns: [['App', row => anchor(row.href, row.app)]] }),
       content.map(([key, value]) => [h('h3', key), json(value, `resource-${key}`)]),
       item.kind.warnings.length > 0 && small(['Warnings about this kind'], item.kind.warnings.map(text => ({ key: text, cells: [prose(text)] })))),
   };

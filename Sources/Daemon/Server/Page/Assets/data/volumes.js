@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Volumes: their list, and the view of one with its move and its standby.
-import { action, flags, inNamespace, secondsText } from '../actions/action.js';
-import { appLink } from '../apps/apps.js';
-import { at, get } from '../base/api.js';
+import { action, addition, deletion, flags, inNamespace, inOwnNamespace, namespaceChoice, ownName, secondsText } from '../actions/action.js';
+import { appsByName } from '../apps/apps.js';
+import { at, get, getObject, ifMissing } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { followLines, inBackground, isWorking, mayCopy } from '../base/session.js';
-import { all, forget, isRead, keep, keyOf, known, need, one } from '../base/state.js';
+import { all, forget, isRead, keep, keyOf, need, one } from '../base/state.js';
 import { bytes, moment, span, state, when } from '../base/words.js';
 import { nodeLink } from '../cluster/usage.js';
-import { empty, facts, note, waiting, why } from '../widgets/parts.js';
-import { table } from '../widgets/table.js';
-import { buttons } from '../widgets/views.js';
+import { anchor, busyNote, empty, facts, headerBar, note, why } from '../widgets/parts.js';
+import { linkColumn, table, USED_BY } from '../widgets/table.js';
+import { buttons, notFound } from '../widgets/views.js';
 import { backups, workKey } from './backups.js';
 import { files, volumeLink } from './files.js';
 import { backupCell, riskOf, standbyOf, standbys } from './risks.js';
@@ -21,9 +21,9 @@ const hasOtherNodes = () => all('node').length > 1;
 const newName = { label: 'New name', required: true, test: 'new-name', errorOf: 'name', check: (name, volume) => name === volume.name && 'Enter another name.' };
 
 const create = action({
-  label: 'New volume', icon: 'plus', kind: 'primary', submit: 'Create', test: 'new-volume', formTest: 'volume-form', endpoint: 'PUT /v1/volumes/{name}', creates: true,
-  text: 'The volume is created on the node where an app first uses it. Apps also create the volumes that they mount.', values: () => ({ namespace: known.me.namespace ?? 'default' }),
-  fields: { name: { label: 'Name', placeholder: 'data' }, namespace: { label: 'Namespace', pick: 'namespace', when: () => !known.me.namespace } },
+  label: 'New volume', ...addition, submit: 'Create', test: 'new-volume', formTest: 'volume-form', endpoint: 'PUT /v1/volumes/{name}', creates: true,
+  text: 'The volume is created on the node where an app first uses it. Apps also create the volumes that they mount.', values: inOwnNamespace,
+  fields: { name: { label: 'Name', placeholder: 'data' }, namespace: namespaceChoice },
   done: volume => keep('volume', volume), command: values => verb('create', values),
 });
 
@@ -61,8 +61,8 @@ const cancelMove = action({
 });
 
 const remove = action({
-  label: 'Delete', icon: 'delete', title: volume => `Delete volume ${volume.name}?`, test: 'delete', endpoint: 'DELETE /v1/volumes/{name}',
-  loses: 'All data in the volume is permanently deleted. Its backups are kept.', confirm: volume => volume.name,
+  ...deletion, title: volume => `Delete volume ${volume.name}?`, endpoint: 'DELETE /v1/volumes/{name}',
+  loses: 'All data in the volume is permanently deleted. Its backups are kept.', confirm: ownName,
   done: (_, __, volume) => { forget('volume', keyOf(volume)); location.hash = '#/volumes'; }, command: (_, volume) => verb('delete', volume),
 });
 
@@ -99,27 +99,27 @@ export const failOver = action({
 function standby(volume) {
   const found = standbyOf(volume);
   if (!found && !hasOtherNodes()) return null;
-  return h('section', { 'data-test': 'standby' }, h('header.split', h('h3', 'Standby'), h('div.tools', buttons([failOver, syncStandby, setStandby, endStandby], volume))),
-    !found ? h('p.dim', 'No other node has a copy of this volume.') : [why(found.failure ?? found.status.reason), found.syncing && note('busy', h('p', { role: 'status' }, 'Copying…')),
+  return h('section', { 'data-test': 'standby' }, headerBar(h('h3', 'Standby'), buttons([failOver, syncStandby, setStandby, endStandby], volume)),
+    !found ? h('p.dim', 'No other node has a copy of this volume.') : [why(found.failure ?? found.status.reason), found.syncing && busyNote('Copying…'),
       facts([['Copy', standbyState(found)], ['Copied', `every ${span(found.status.every_seconds)}`], ['Failover', found.status.failover === 'auto' ? 'automatic' : 'manual'],
         found.group.length > 1 && ['Copied together', found.group.join(', ')], found.last_failover && ['Last failover', when(found.last_failover.at), `, from ${found.last_failover.from}`]])]);
 }
 
 // MARK: Views
 
-const users = volume => (volume.used_by.length ? volume.used_by.map((name, index) => [index > 0 && ', ', h('a', { href: appLink({ name, namespace: volume.namespace }) }, name)]) : h('span.dim', 'none'));
+const users = volume => appsByName(volume.used_by, volume.namespace);
 
 export const volumeList = () => [table({
   id: 'volumes', label: 'Volumes', items: all('volume'), isRead: isRead('volume'), keyOf, href: volumeLink,
   words: volume => [volume.name, volume.namespace, volume.node, ...volume.used_by],
-  chips: [{ id: '', name: 'All' }, { id: 'free', name: 'Unused', fits: volume => !volume.used_by.length }],
+  chips: [{ id: 'free', name: 'Unused', fits: volume => !volume.used_by.length }],
   columns: [
-    { id: 'name', name: 'Name', width: 'minmax(140px, 2fr)', narrow: 'minmax(0, 1fr)', by: volume => volume.name, cell: volume => [h('a', { href: volumeLink(volume) }, volume.name), volume.namespace !== 'default' && h('small', volume.namespace)] },
-    { id: 'used', name: 'Used by', width: 'minmax(120px, 2fr)', narrow: 'minmax(0, 1fr)', by: volume => volume.used_by[0] ?? '~', cell: users },
-    { id: 'node', name: 'Node', width: '130px', by: volume => volume.node, cell: volume => volume.node },
+    linkColumn(volumeLink),
+    { ...USED_BY, by: volume => volume.used_by[0] ?? '~', cell: users },
+    { id: 'node', name: 'Node', width: '130px', by: volume => volume.node },
     { id: 'backup', name: 'Backup', width: '150px', narrow: '110px', by: volume => riskOf(volume)?.if_all_die.seconds ?? Infinity, cell: backupCell },
     ...(standbys().length ? [{ id: 'standby', name: 'Standby', width: '190px', by: volume => standbyOf(volume)?.status.age_seconds ?? -1, cell: volume => (standbyOf(volume) ? standbyState(standbyOf(volume)) : h('span.dim', 'none')) }] : []),
-    { id: 'made', name: 'Created', width: '110px', by: volume => volume.created_at, cell: volume => when(volume.created_at) },
+    { id: 'made', name: 'Created', width: '110px', by: volume => volume.created_at, format: when },
   ],
   tools: create.button(), none: empty('No volumes yet.', h('p.dim', 'Apps create the volumes that they mount.')),
 })];
@@ -128,7 +128,7 @@ const phases = { copying: 'Copying files while the apps run', finishing: 'Apps s
 
 function moveNote(volume) {
   if (!hasOtherNodes()) return null;
-  const read = () => get(at('volumes', volume, 'move'), { namespace: volume.namespace, consistency: 'local' }).catch(error => { if (error.status !== 404) throw error; return null; });
+  const read = () => getObject('volumes', volume, 'move', { consistency: 'local' }).catch(ifMissing(null));
   const now = need(`move/${keyOf(volume)}`, read, { every: 4000 }).value;
   if (now?.phase === 'failed') return Date.now() - new Date(now.changed_at) < 86_400_000 && why(now.reason && { ...now.reason, message: `The volume was not moved: ${now.reason.message}` });
   return phases[now?.phase] && note('busy', h('p', { role: 'status' }, `${phases[now.phase]}: from ${now.from} to ${now.to}, ${bytes(now.copied_bytes)} of ${bytes(now.total_bytes)}.`),
@@ -137,7 +137,7 @@ function moveNote(volume) {
 
 export function volumeView(namespace, name) {
   const listed = one('volume', `${namespace}/${name}`);
-  if (!listed) return { title: name, body: isRead('volume') ? empty(`Volume \`${name}\` was not found.`) : waiting() };
+  if (!listed) return notFound('volume', 'Volume', name);
   // The loss of a volume's node is no event of the volume.
   const stamp = `${listed.node}/${one('node', listed.node)?.state}`;
   const measured = need(`volume/${namespace}/${name}`, () => get(at('volumes', name), { namespace, consistency: 'local' }), { every: 20_000, stamp }).value;
@@ -147,7 +147,7 @@ export function volumeView(namespace, name) {
     tools: [buttons([rename, clone, move], volume), remove.button(volume, isUsed ? { disabled: true, title: 'In use by an app' } : {})],
     body: h('div.pad', why(volume.lost, 'bad'), moveNote(volume),
       facts([['Size', measured ? bytes(measured.used_bytes) : 'measuring…'], volume.size_bytes > 0 && ['Size limit', bytes(volume.size_bytes)], ['Used by', users(volume)],
-        volume.node && ['Node', h('a', { href: nodeLink(volume.node) }, volume.node)], volume.path && ['Path on the node', h('code', volume.path)], ['Created', when(volume.created_at)]]),
+        volume.node && ['Node', anchor(nodeLink(volume.node), volume.node)], volume.path && ['Path on the node', h('code', volume.path)], ['Created', when(volume.created_at)]]),
       !volume.lost && files(volume), standby(volume), backups(volume)),
   };
 }

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // "New app": choose a source, fill in what it needs, read the daemon's plan, and deploy.
-import { action, appSchema, flags, inNamespace, then } from '../actions/action.js';
+import { action, appSchema, fileTextField, flags, inNamespace, then } from '../actions/action.js';
 import { serviceFields, serviceFlags, toSpec, valuesOf } from '../apps/spec.js';
-import { get } from '../base/api.js';
+import { at, errorWithAdvice, fieldError, get, ifMissing } from '../base/api.js';
 import { draw, h } from '../base/dom.js';
 import { can, keyOf, need, one } from '../base/state.js';
-import { prose } from '../base/words.js';
 import { fullName } from '../network/routes.js';
-import { button, field, note, refused, tabs } from '../widgets/parts.js';
+import { anchor, button, field, note, proseNote, refused, tabs } from '../widgets/parts.js';
 import { live, loaded } from '../widgets/views.js';
 import { draft, emptyDraft, nextId } from './draft.js';
 import { SECRET_ENDPOINT, base64, createSecrets, domainFields, domainText, domainView, envText, nameFields, nameOf, namespaceOf, putSecret, secretFields, slug, variableFields, withPasswords } from './inputs.js';
@@ -19,7 +18,7 @@ import { filesBelow, nameIn, projectRequest, readFiles, readFolder } from './upl
 
 const PROJECT = 'PUT /v1/apps/{name}/project', SOURCE = 'PUT /v1/apps/{name}/source', SOURCE_PLAN = 'POST /v1/apps/{name}/source/plan', APP_PLAN = 'POST /v1/apps/{name}/plan';
 
-const refusal = problem => Object.assign(new Error(problem.detail), { hint: problem.hint, actions: problem.actions, problem });
+const refusal = problem => Object.assign(errorWithAdvice(problem.detail, problem), { problem });
 
 /** Opens the page of the deploy, and empties the forms. */
 async function deployWith(plan, send, more) {
@@ -51,7 +50,7 @@ const isUnset = variable => !variable.is_set;
 
 /** The variables of an app's last deploy, if the cluster has kept them and the user may read them. */
 async function keptVariables({ name, namespace }) {
-  const found = can('GET /v1/apps/{name}/project') && await get(`/v1/apps/${encodeURIComponent(name)}/project`, { namespace }).catch(error => { if (error.status !== 404) throw error; });
+  const found = can('GET /v1/apps/{name}/project') && await get(at('apps', name, 'project'), { namespace }).catch(ifMissing());
   return Object.fromEntries((found?.project?.variables ?? []).filter(({ value }) => value !== undefined && value !== null).map(({ name: variable, value }) => [variable, value]));
 }
 
@@ -85,16 +84,16 @@ const readRepository = action({
     git: { label: 'Repository URL', required: true, mono: true, placeholder: 'https://github.com/team/shop.git', hint: 'It must contain a Compose file or a Dockerfile. Each new commit is deployed.' },
     branch: { label: 'Branch', short: true, placeholder: 'the default branch', hint: undefined }, ...nameFields(repositoryName),
     token: can(SECRET_ENDPOINT) && { label: 'Access token', widget: 'secret', when: values => !isSSH(values), hint: 'Only for a private repository: a token, or `USER:PASSWORD`. It is stored as a secret.' },
-    key: can(SECRET_ENDPOINT) && { label: 'Private SSH key', widget: 'area', rows: 3, upload: true, secret: true, when: isSSH, hint: 'It is stored as a secret.' },
+    key: can(SECRET_ENDPOINT) && { label: 'Private SSH key', ...fileTextField, secret: true, when: isSSH, hint: 'It is stored as a secret.' },
     path: { label: 'Compose file or its folder', advanced: true, mono: true, placeholder: 'compose.yaml', hint: undefined },
     credentials: { label: 'Existing secret with the token or key', pick: 'secret', advanced: true, when: values => !values.token && !values.key, hint: undefined },
-    ca: { label: 'CA certificate of the git server (PEM)', widget: 'area', rows: 3, upload: true, advanced: true, hint: undefined }, env: envField,
+    ca: { label: 'CA certificate of the git server (PEM)', ...fileTextField, advanced: true, hint: undefined }, env: envField,
   }),
   view: (values, { id }) => { if (id === draft.id) draft.git = values; },
   async run(values, _, request) {
     const name = nameOf(values, repositoryName), namespace = namespaceOf(values), secret = values.token ?? values.key;
     if ((await get('/v1/sources', { namespace })).items.some(source => source.app === name)) {
-      throw Object.assign(new Error(`The app \`${name}\` already has a git source. Change that source, or choose another name.`), { field: 'name' });
+      throw fieldError('name', `The app \`${name}\` already has a git source. Change that source, or choose another name.`);
     }
     const source = { ...values, ...secret && { credentials: `${name}-git-credentials` } };
     if (secret) await putSecret(request, source.credentials, secret);
@@ -209,7 +208,7 @@ function projectForm(project) {
       h('p.dim', kind === 'git' ? [h('code', source.git), ` · ${branch} · `, h('code', commit.slice(0, 8)), ` ${subject}`] : source.upload?.label ?? 'From the pasted file',
         inputs.services.length > 0 && ` · services: ${inputs.services.map(service => service.name).join(', ')}`)), change),
   Object.keys(project.generated ?? {}).length > 0 && h('p.dim', 'Passwords were generated. Copy those that you will need to log in.'),
-  problem && note('warn', h('p', prose(problem.detail))), (kind === 'git' ? deployRepository : deployCompose).inline(project, project.values)];
+  problem && proseNote('warn', problem.detail), (kind === 'git' ? deployRepository : deployCompose).inline(project, project.values)];
 }
 
 // MARK: An image
@@ -240,7 +239,7 @@ const deployImage = action({
     const { name, namespace, spec, files } = imageApp(values), routes = values.domain && [{ address: values.domain, spec: { app: name, port: values.port } }];
     const options = { path: { name }, query: { namespace, plan: request.plan?.id }, body: { services: [{ ...spec, routes }], files: files.length ? files : undefined, strict: true } };
     if (!request.isDryRun) return deployWith(request.plan, () => request(options), { isFromGit: false });
-    if (one('app', `${namespace}/${name}`)) throw Object.assign(new Error('An app with this name exists.'), { field: 'name' });
+    if (one('app', `${namespace}/${name}`)) throw fieldError('name', 'An app with this name exists.');
     return request({ ...options, endpoint: APP_PLAN });
   },
   preview: (plan, { domain }) => planOf(plan, domain ? [domain] : []),
@@ -280,12 +279,12 @@ const deployTemplate = action({
 });
 
 function templateForm(source, name) {
-  if (!name) return templatePicker(template => { location.hash = `#/new/template/${encodeURIComponent(template.source)}/${encodeURIComponent(template.name)}`; });
+  if (!name) return templatePicker();
   const id = `${source}/${name}`;
-  return loaded(need(`/v1/templates/${id}`, () => get(`/v1/templates/${encodeURIComponent(name)}`, { source })), template => {
+  return loaded(need(`/v1/templates/${id}`, () => get(at('templates', name), { source })), template => {
     const generated = template.variables.filter(variable => variable.generated).length;
-    if (generated && !can(SECRET_ENDPOINT)) return note('idle', h('p', 'This template creates secrets, which your token may not do. ', h('a', { href: '#/new/template' }, 'Choose another')));
-    return [h('header.split', { key: id, 'data-test': 'chosen' }, h('div', h('h2', { tabindex: '-1', made: node => node.focus() }, template.title), h('p.dim', template.description)), h('a', { href: '#/new/template' }, 'Choose another')),
+    if (generated && !can(SECRET_ENDPOINT)) return note('idle', h('p', 'This template creates secrets, which your token may not do. ', anchor('#/new/template', 'Choose another')));
+    return [h('header.split', { key: id, 'data-test': 'chosen' }, h('div', h('h2', { tabindex: '-1', made: node => node.focus() }, template.title), h('p.dim', template.description)), anchor('#/new/template', 'Choose another')),
       generated > 0 && h('p.dim', 'Its passwords are generated and stored as secrets.'), deployTemplate.inline({ id: `${draft.id}/${id}`, name: id, template, kept: draft.templates }, draft.templates[id])];
   });
 }
@@ -297,7 +296,7 @@ const composeForm = () => [draft.compose.upload ? note('idle', h('p', 'Project: 
 
 /** A source whose first deploy is running or has failed has no app, so the list of apps does not lead to it. */
 const gitForm = () => [live('/v1/sources').value?.items.filter(source => source.state !== 'deleting' && !one('app', `${source.namespace}/${source.app}`)).map(source => note(source.error ? 'bad' : 'idle',
-  h('p', { 'data-test': 'source-without-app' }, 'The git source of ', h('a', { href: sourceLink(source.namespace, source.app) }, source.app), source.error ? ' has failed to deploy.' : ' has no app yet.'))),
+  h('p', { 'data-test': 'source-without-app' }, 'The git source of ', anchor(sourceLink(source.namespace, source.app), source.app), source.error ? ' has failed to deploy.' : ' has no app yet.'))),
 readRepository.inline({ id: draft.id }, draft.git)];
 
 const kinds = [
@@ -306,11 +305,11 @@ const kinds = [
 ];
 
 export function newAppPage(kind = 'git', ...rest) {
-  const page = (title, ...body) => h('div.page.narrow', h('header.split', h('h1', { key: title, tabindex: '-1', made: node => { if (document.activeElement === document.body) node.focus(); } }, title), h('a', { href: '#/apps' }, 'All apps')), body);
+  const page = (title, ...body) => h('div.page.narrow', h('header.split', h('h1', { key: title, tabindex: '-1', made: node => { if (document.activeElement === document.body) node.focus(); } }, title), anchor('#/apps', 'All apps')), body);
   if (kind === 'progress' && rest.length === 2) return page(`Deploy of ${rest[1]}`, progressView(...rest));
   if (kind === 'source' && rest.length === 2) return page(`Git source of ${rest[1]}`, sourcePage(...rest));
   const allowed = kinds.filter(([, , deploy]) => deploy.allowed()), [here, , , form] = allowed.find(([id]) => id === kind) ?? allowed[0] ?? [];
-  if (!here) return page('New app', note('idle', h('p', 'Deploying requires the operator role.')));
+  if (!here) return page('New app', proseNote('idle', 'Deploying requires the operator role.'));
   return page('New app', tabs(allowed.map(([id, title]) => [id, title, `#/new/${id}`]), here, 'Source of the app'),
     h('div.form', { key: here }, draft.project?.kind === here ? projectForm(draft.project) : form(...rest)));
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The fields for what a project needs before it is deployed: variables, secrets and a domain.
 import { generatePassword } from '../actions/form.js';
-import { get } from '../base/api.js';
+import { at, fieldError, get } from '../base/api.js';
 import { draw, h } from '../base/dom.js';
 import { can, known, need } from '../base/state.js';
 import { prose, state } from '../base/words.js';
@@ -22,7 +22,7 @@ export const nameFields = suggest => ({
 
 export function nameOf(values, suggest) {
   const name = values.name ?? suggest(values);
-  if (!name) throw Object.assign(new Error('Enter a name for the app.'), { field: 'name' });
+  if (!name) throw fieldError('name', 'Enter a name for the app.');
   return name;
 }
 
@@ -97,7 +97,7 @@ function settled(domain) {
 const isPrivate = address => /^(10\.|127\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|f[cde]|::1$)/.test(address);
 
 function dnsLine(domain, namespace) {
-  const { value, error } = settled(domain) ? need(`domain-check/${domain}`, () => get(`/v1/domain-checks/${encodeURIComponent(domain)}`, { namespace }), { every: 5000 }) : {};
+  const { value, error } = settled(domain) ? need(`domain-check/${domain}`, () => get(at('domain-checks', domain), { namespace }), { every: 5000 }) : {};
   if (!value) return error ? ['bad', error.message] : ['busy', 'Looking it up…'];
   const found = `\`${domain}\` resolves to ${value.addresses.join(', ')}`;
   const known = value.node_addresses.filter(address => !value.lacks_public_address || !isPrivate(address));

@@ -10,11 +10,11 @@ const ROWS_MAX = 300, HIDDEN = '(hidden)';
 const verdicts = { refused: { tone: 'bad', word: 'Rejected' }, changed: { tone: 'warn', word: 'Changed' }, ignored: { tone: 'idle', word: 'Ignored' } };
 const outcomes = { added: 'New', changed: 'Updated', restarted: 'Restarted', unchanged: 'Unchanged', removed: 'Removed' };
 
-const limited = (heads, items, cells, label) => [small(heads, items.slice(0, ROWS_MAX).map((item, key) => ({ key, cells: cells(item) })), { label }),
+const limited = (heads, items, cells, label) => [small(heads, items.slice(0, ROWS_MAX).map((item, key) => ({ key, cells: cells(item) })), label),
   items.length > ROWS_MAX && h('p.dim', `Showing ${ROWS_MAX} of ${items.length}.`)];
 
 /** The keys of a Compose file that do not apply as they are written. */
-export function findingsView(findings = []) {
+function findingsView(findings = []) {
   const shown = Object.keys(verdicts).flatMap(verdict => findings.filter(finding => finding.verdict === verdict));
   if (!shown.length) return null;
   const place = ({ file, line }) => line && `${file ?? 'line'}:${line}`;

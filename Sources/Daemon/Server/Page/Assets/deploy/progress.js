@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Follows a deploy: the build log, the rollout, and the test of each domain.
 import { appLink, portLinks, progress } from '../apps/apps.js';
-import { at, get } from '../base/api.js';
+import { at, get, ifMissing } from '../base/api.js';
 import { draw, h } from '../base/dom.js';
 import { can, keep, keyOf, need, one } from '../base/state.js';
 import { moment, prose, readyText, state } from '../base/words.js';
 import { nameOf } from '../network/routes.js';
-import { button, link, refused, why } from '../widgets/parts.js';
+import { button, goesTo, link, objectLink, pageLink, refused, why } from '../widgets/parts.js';
 import { live } from '../widgets/views.js';
 
 const LOG_CHARACTERS_MAX = 256 << 10, DOMAINS_MAX = 5;
@@ -14,8 +14,7 @@ const LOG_CHARACTERS_MAX = 256 << 10, DOMAINS_MAX = 5;
 /** Like `need`, for what no event announces. */
 export const poll = (key, read, every) => need(key, () => read().finally(() => setTimeout(draw, every + 20)), { every });
 
-const orNull = promise => promise.catch(error => { if (error.status !== 404) throw error; return null; });
-const readLog = (app, query) => orNull(get(at('apps', app, 'build-log'), { namespace: app.namespace, ...query }));
+const readLog = (app, query) => get(at('apps', app, 'build-log'), { namespace: app.namespace, ...query }).catch(ifMissing(null));
 
 /** The app's latest build log; each request adds only the new lines. */
 export function buildLog(app, every) {
@@ -43,7 +42,7 @@ export const logView = (text, label, test) => h('pre.output', { tabindex: '0', r
 
 export const buildStates = { running: { tone: 'busy', word: 'Building' }, succeeded: { tone: 'good', word: 'Built' }, failed: { tone: 'bad', word: 'Failed' } };
 
-export const sourceLink = (namespace, name) => `#/new/source/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`;
+export const sourceLink = (namespace, name) => pageLink('new/source', namespace, name);
 
 /** The deploys that this page has started, by app. A reloaded page shows the app's latest one. */
 const started = new Map();
@@ -58,7 +57,7 @@ export async function follow(plan, send, { back, isFromGit } = {}) {
   const sent = send().then(reply => { if (!isFromGit) keep('app', reply); }).finally(() => { run.isPending = false; draw(); });
   if (hasBuilds && !isFromGit) sent.catch(error => { run.error = error; draw(); }); else await sent;
   started.set(keyOf(plan), run);
-  location.hash = `#/new/progress/${encodeURIComponent(plan.namespace)}/${encodeURIComponent(plan.name)}`;
+  location.hash = objectLink('new/progress', plan);
 }
 
 const stage = (title, status, test, ...body) => h('section', { key: test, 'data-test': test }, h('header.split', h('h2', title), h('span', { role: 'status', 'data-test': `${test}-state` }, state(status))), body);
@@ -81,7 +80,7 @@ const stepNames = { name: 'DNS', certificate: 'Certificate', request: 'Request',
 const issuers = { local: 'issued by the cluster\'s own CA', acme: 'issued by a public CA', given: 'your own certificate' };
 
 function domainStage(route, expectsPublicCA) {
-  const name = nameOf(route), { value, error } = poll(`route-check/${name}`, () => get(`/v1/route-checks/${encodeURIComponent(name)}`, { namespace: route.namespace }), 3000);
+  const name = nameOf(route), { value, error } = poll(`route-check/${name}`, () => get(at('route-checks', name), { namespace: route.namespace }), 3000);
   // The nodes matter only if one of them fails.
   const steps = value?.steps.filter(step => !step.passed || !step.what.startsWith('node ') && step.what !== 'app') ?? [];
   const { certificate_source: issuer, certificate_reason: obstacle, https } = value?.route ?? {}, isIssuing = https !== 'off' && (!issuer || expectsPublicCA && issuer === 'local' && !obstacle);
@@ -112,8 +111,8 @@ export function progressView(namespace, name) {
     failure && h('div', { key: 'failure', 'data-test': 'deploy-error' }, refused({ message: log ? failure.message.split('; the last lines of the build')[0] : failure.message, hint: failure.hint, actions: failure.actions })),
     hasRollout ? rolloutStage(app) : !failure && stage('Rollout', { tone: 'idle', word: 'Not started' }, 'rollout-stage'),
     hasRollout && rolloutState(app).tone === 'good' && domainStages(app),
-    h('div.tools', { key: 'tools' }, app && button(`Open ${name}`, { kind: 'primary', 'data-test': 'open-app', onclick: () => { location.hash = appLink(app); } }),
-      source?.error && button('Open the source', { 'data-test': 'open-source', onclick: () => { location.hash = sourceLink(namespace, name); } }),
+    h('div.tools', { key: 'tools' }, app && button(`Open ${name}`, { kind: 'primary', 'data-test': 'open-app', onclick: goesTo(appLink(app)) }),
+      source?.error && button('Open the source', { 'data-test': 'open-source', onclick: goesTo(sourceLink(namespace, name)) }),
       !source && run.back && (failure || hasRollout && rolloutState(app).tone === 'bad') && button('Back to the settings', { 'data-test': 'back-to-form', onclick: run.back })),
   ];
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The Source tab of an app: its git repository, builds, webhook and previews.
-import { action, flags, inNamespace, sizeText, then } from '../actions/action.js';
+import { action, commandOn, fileTextField, flags, inNamespace, sizeText, then } from '../actions/action.js';
 import { generatePassword } from '../actions/form.js';
 import { appLink } from '../apps/apps.js';
 import { isSame, ownHints } from '../apps/spec.js';
@@ -9,7 +9,7 @@ import { h } from '../base/dom.js';
 import { can, keyOf, known, one } from '../base/state.js';
 import { plural, prose, state, when } from '../base/words.js';
 import { originWarning, publicOrigin } from '../network/routes.js';
-import { button, copyable, empty, facts, link, note, why } from '../widgets/parts.js';
+import { anchor, button, copyable, empty, facts, headerBar, link, note, why } from '../widgets/parts.js';
 import { buttons, loaded, section } from '../widgets/views.js';
 import { connect } from './draft.js';
 import { SECRET_ENDPOINT, putSecret } from './inputs.js';
@@ -25,12 +25,12 @@ const setCommand = (source, values) => ['app', 'source', 'set', source.name, inN
 
 export const sync = action({
   label: 'Deploy now', icon: 'restart', kind: 'primary', test: 'sync', endpoint: `POST ${SOURCE}/sync`, renew, done: 'Deploying the newest commit.',
-  command: (_, source) => ['app', 'source', 'sync', source.name, inNamespace(source)],
+  command: commandOn('app', 'source', 'sync'),
 });
 
 const hasPreviews = values => values.previews || values.preview_domain;
 const variables = label => ({ label, widget: 'map', add: 'Add variable', secret: true, item: { widget: 'text', mono: true, placeholder: 'unchanged' }, hint: 'Stored values are never shown. Type a value to replace one.' });
-const envFile = label => ({ label, widget: 'area', rows: 3, upload: true, advanced: true, hint: 'It sets the variables that it names. The others stay.' });
+const envFile = label => ({ label, ...fileTextField, advanced: true, hint: 'It sets the variables that it names. The others stay.' });
 /** The fields for variables, with their flags. */
 const variableFlags = { variables: 'env', preview_variables: 'preview-env' };
 const settings = ownHints({
@@ -46,7 +46,7 @@ const settings = ownHints({
   preview_variables: { ...variables('Variables of previews'), when: hasPreviews }, preview_env: { ...envFile('Variables of previews from a .env file'), when: hasPreviews },
   interval: { label: 'Check every', advanced: true, short: true }, deploy_timeout: { label: 'Time limit of a deploy', advanced: true, short: true, placeholder: '30m' },
   build_memory_bytes: { label: 'Memory of a build', advanced: true, placeholder: '2Gi' }, webhook_secret: { label: 'Secret of the webhook', pick: 'secret', advanced: true },
-  ca: { label: 'CA certificate of the git server (PEM)', widget: 'area', rows: 3, upload: true, advanced: true }, known_hosts: { label: 'SSH host keys', widget: 'area', rows: 3, advanced: true },
+  ca: { label: 'CA certificate of the git server (PEM)', ...fileTextField, advanced: true }, known_hosts: { label: 'SSH host keys', widget: 'area', rows: 3, advanced: true },
 });
 
 /** A stored variable has an empty row, and stays unless the user types a value or removes the row. A hidden field has no rows. */
@@ -116,7 +116,7 @@ const addWebhook = action({
 const disconnect = action({
   label: 'Disconnect', title: 'Disconnect the repository?', test: 'disconnect', endpoint: `DELETE ${SOURCE}`, renew, done: 'Disconnected.',
   loses: ({ previews = [] }) => `New commits are no longer deployed, and the source's settings and variables are deleted${previews.length ? `, and so ${previews.length === 1 ? 'is' : 'are'} ${plural(previews.length, 'preview')} with all data` : ''}. The app keeps running.`,
-  command: (_, source) => ['app', 'source', 'rm', source.name, inNamespace(source)],
+  command: commandOn('app', 'source', 'rm'),
 });
 
 const failureView = error => error && [why(error, 'bad'), error.log?.length > 0 && logView(error.log.join('\n'), 'Output of the failed deploy', 'source-log')];
@@ -130,13 +130,13 @@ function buildView(source) {
 
 const previewsView = ({ previews, settings: { preview_domain: domain } }) => (domain || previews.length > 0) && section({
   title: 'Previews', heading: 'h3', test: 'previews', items: previews, key: preview => preview.app, none: 'No other branch has a preview.', columns: [
-    ['Branch', preview => (preview.commit && preview.state !== 'expired' ? h('a', { href: appLink({ name: preview.app, namespace: preview.namespace }) }, preview.branch) : preview.branch)],
+    ['Branch', preview => (preview.commit && preview.state !== 'expired' ? anchor(appLink({ name: preview.app, namespace: preview.namespace }), preview.branch) : preview.branch)],
     ['State', preview => [stateOf(preview), preview.error && h('small', prose(preview.error.message))]], ['Commit', preview => short(preview.commit)],
     ['Address', preview => link(`https://${preview.domain}/`, preview.domain)], ['Expires', preview => when(preview.expires_at)]] });
 
 function sourceView(found) {
   const source = { ...found, name: found.app }, { settings: own, drift, warnings, notes } = source;
-  return [h('header.split', h('span', { 'data-test': 'source-state' }, stateOf(source)), h('div.tools', buttons([sync, edit, addWebhook, disconnect], source))),
+  return [headerBar(h('span', { 'data-test': 'source-state' }, stateOf(source)), buttons([sync, edit, addWebhook, disconnect], source)),
     facts([['Repository', h('span.value', link(own.git))], ['Branch', source.branch], ['Commit', source.commit && [short(source.commit), ` ${source.subject}`]],
       ['Deployed', source.deployed_at && [when(source.deployed_at), ` as release ${source.release}`]], ['Deploying', short(source.deploying_commit)], ['Checked', `every ${own.interval}`],
       ['Domains', own.domains?.join(', ')], ['Permissions of', source.owner]]),
@@ -161,5 +161,5 @@ export function sourcePage(namespace, name) {
 export const sourceTab = app => h('div.pad', { 'data-test': 'source' }, loaded(sourcesFor(app), () => {
   const parent = sourceOf(app);
   return parent && parent.namespace !== app.namespace
-    ? h('p', 'This app is a preview of ', h('a', { href: appLink({ name: parent.app, namespace: parent.namespace }, 'source') }, parent.app), '.') : sourcePage(app.namespace, app.name);
+    ? h('p', 'This app is a preview of ', anchor(appLink({ name: parent.app, namespace: parent.namespace }, 'source'), parent.app), '.') : sourcePage(app.namespace, app.name);
 }));

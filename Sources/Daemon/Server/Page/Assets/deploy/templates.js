@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // The catalogue of app templates, and its sources. deploy.js has the form that deploys one.
-import { action, flags } from '../actions/action.js';
+import { action, addition, flags } from '../actions/action.js';
 import { get } from '../base/api.js';
 import { draw, h } from '../base/dom.js';
 import { can, need } from '../base/state.js';
 import { count, plural, prose, when } from '../base/words.js';
-import { button, empty, link, note, small, tabs } from '../widgets/parts.js';
-import { detailPage, listPage, loaded, section } from '../widgets/views.js';
+import { anchor, button, empty, goesTo, link, note, pageLink, proseNote, small, tabs } from '../widgets/parts.js';
+import { detailPage, listPage, loaded, NAME_COLUMN, section } from '../widgets/views.js';
 
 const CARDS = 24;
 const FOLDERS = ['templates/compose/', 'compose/', '', 'templates/'];
 const NO_TEMPLATES = 'No templates yet. Add a catalogue in Coolify\'s or Portainer\'s format, or your own.';
 
 const idOf = template => `${template.source}/${template.name}`;
-const pathOf = template => `${encodeURIComponent(template.source)}/${encodeURIComponent(template.name)}`;
+const formLink = ({ source, name }) => pageLink('new/template', source, name);
 const wordsOf = template => [template.name, template.title, template.description, template.source, ...template.categories, ...template.tags];
 const templateTabs = here => tabs([['templates', 'Templates', '#/templates'], ['sources', 'Sources', '#/template-sources']], here, 'Templates and their sources');
 // The list is large and rarely changes, so it is not read again after every event of the cluster.
@@ -50,12 +50,12 @@ const sourceForm = {
     from === 'folder' ? 'FOLDER' : location, flags({ branch, path, credentials })],
 };
 
-const addSource = action({ ...sourceForm, label: 'Add source', title: 'Add a source of templates', submit: 'Add', icon: 'plus', kind: 'primary', test: 'add-source', creates: true,
+const addSource = action({ ...sourceForm, label: 'Add source', title: 'Add a source of templates', submit: 'Add', ...addition, test: 'add-source', creates: true,
   fields: { name: { label: 'Name', placeholder: 'coolify' }, ...sourceFields }, values: () => ({ from: 'url' }) });
 
 const COOLIFY = 'https://github.com/coollabsio/coolify.git';
 
-const addCoolify = action({ ...sourceForm, label: 'Add the Coolify catalogue', icon: 'plus', kind: 'primary', test: 'add-coolify', creates: true, values: () => ({ name: 'coolify', location: COOLIFY }) });
+const addCoolify = action({ ...sourceForm, label: 'Add the Coolify catalogue', ...addition, test: 'add-coolify', creates: true, values: () => ({ name: 'coolify', location: COOLIFY }) });
 
 const noTemplates = () => empty(NO_TEMPLATES, addCoolify.allowed() && [addCoolify.button(), h('small', prose(`The cluster downloads it from \`${COOLIFY}\`. Its authors, not Hivemind, maintain the templates.`))]);
 
@@ -75,14 +75,14 @@ const templateCount = ({ templates, skipped }) => [count(templates),
 export const sourceList = () => [templateTabs('sources'), h('div.page', section({
   title: 'Sources of templates', heading: 'h1', path: '/v1/template-sources', key: source => source.name, test: 'sources', none: 'No sources yet.',
   text: 'The cluster contacts a source only when you add or update it.', actions: [addSource], rowActions: [updateSource, editSource, deleteSource],
-  columns: [['Name', source => h('b', source.name)], ['Location', source => [h('code', source.location), source.commit && h('span.dim', ` at ${source.commit.slice(0, 7)}`)]],
+  columns: [NAME_COLUMN, ['Location', source => [h('code', source.location), source.commit && h('span.dim', ` at ${source.commit.slice(0, 7)}`)]],
     ['Templates', templateCount], ['Updated', source => when(source.updated_at)]],
 }))];
 
 // MARK: The catalogue
 
 export function templateList() {
-  const found = catalogue(), href = template => `#/templates/${pathOf(template)}`;
+  const found = catalogue(), href = template => pageLink('templates', template.source, template.name);
   return [templateTabs('templates'), found.error && !found.value ? h('div.page', loaded(found)) : listPage({
     id: 'templates', title: 'Templates', items: found.value?.items, key: idOf, href, actions: [addSource], none: noTemplates(),
     columns: [['Name', template => template.title, { width: 'minmax(0, 1fr)' }],
@@ -97,19 +97,18 @@ const valueOf = variable => (variable.generated ? h('span.dim', 'generated') : v
 function variables({ variables: all }) {
   const hasTexts = all.some(variable => variable.description ?? variable.label);
   return all.length > 0 && h('section', h('h3', 'Variables'), small(['Name', 'Default', ...hasTexts ? ['Description'] : []],
-    all.map(variable => ({ key: variable.name, cells: [h('code', variable.name), valueOf(variable), ...hasTexts ? [variable.description ?? variable.label] : []] })), { label: 'Variables' }));
+    all.map(variable => ({ key: variable.name, cells: [h('code', variable.name), valueOf(variable), ...hasTexts ? [variable.description ?? variable.label] : []] })), 'Variables'));
 }
 
 export function templateView(source, name) {
-  const deploy = can('POST /v1/apps/{name}/template') && button('Deploy', { kind: 'primary', 'data-test': 'deploy-template',
-    onclick: () => { location.hash = `#/new/template/${pathOf({ source, name })}`; } });
+  const deploy = can('POST /v1/apps/{name}/template') && button('Deploy', { kind: 'primary', 'data-test': 'deploy-template', onclick: goesTo(formLink({ source, name })) });
   const panel = detailPage({
     title: name, path: `/v1/templates/${encodeURIComponent(name)}`, query: { source },
-    facts: template => [['Description', template.description || null], ['Source', h('a', { href: '#/template-sources' }, template.source)],
+    facts: template => [['Description', template.description || null], ['Source', anchor('#/template-sources', template.source)],
       ['Documentation', template.documentation && link(template.documentation)], ['Tags', [...new Set([...template.categories, ...template.tags])].join(', ') || null],
       ['Images', template.images.length > 0 && template.images.map(image => h('div', h('code', image)))],
       ['Repository', template.repository && [link(template.repository.url), ', ', h('code', template.repository.path)]]],
-    body: template => [template.withdrawn && note('warn', h('p', 'The author has withdrawn this template.')), template.note && note('warn', h('p', template.note)), variables(template),
+    body: template => [template.withdrawn && proseNote('warn', 'The author has withdrawn this template.'), template.note && note('warn', h('p', template.note)), variables(template),
       template.compose && h('details', h('summary', { 'data-test': 'show-file' }, 'Compose file'), h('pre', { 'data-test': 'file' }, template.compose))],
   });
   return { ...panel, tools: panel.tools && deploy };
@@ -126,17 +125,19 @@ function matches(items) {
   return items.filter(template => parts.every(part => wordsOf(template).join(' ').toLowerCase().includes(part))).sort((one, other) => rank(one) - rank(other));
 }
 
-const card = (template, choose) => h('a.tile', { key: idOf(template), href: `#/new/template/${pathOf(template)}`, 'data-test': `template-${template.name}`,
+const choose = template => { location.hash = formLink(template); };
+
+const card = template => h('a.tile', { key: idOf(template), href: formLink(template), 'data-test': `template-${template.name}`,
   onclick: event => { event.preventDefault(); choose(template); } },
 h('b', template.title), h('span', template.description), h('small.dim', [template.categories[0], template.source].filter(Boolean).join(' · ')));
 
-export const templatePicker = choose => loaded(catalogue(), ({ items }) => {
+export const templatePicker = () => loaded(catalogue(), ({ items }) => {
   if (!items.length) return [noTemplates(), h('div.empty', addSource.button(undefined, { kind: '' }))];
   const found = matches(items);
   return h('section', { key: 'picker', 'aria-label': 'Templates' },
     h('input', { type: 'search', 'aria-label': 'Search templates', placeholder: `Search ${plural(items.length, 'template')}`, 'data-test': 'template-search', value: picking.query,
       oninput: event => { Object.assign(picking, { query: event.target.value, shown: CARDS }); draw(); },
       onkeydown: event => { if (event.key === 'Enter' && matches(items).length) choose(matches(items)[0]); } }),
-    found.length ? h('div.cards', found.slice(0, picking.shown).map(template => card(template, choose))) : empty('No template matches.'),
+    found.length ? h('div.cards', found.slice(0, picking.shown).map(card)) : empty('No template matches.'),
     found.length > picking.shown && h('div', button(`Show more (${count(found.length - picking.shown)})`, { onclick: () => { picking.shown += 4 * CARDS; draw(); } })));
 });

@@ -1,32 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 // The images of a node.
-import { action, flags } from '../actions/action.js';
-import { appLink } from '../apps/apps.js';
+import { action, deletion, flags } from '../actions/action.js';
+import { appLinks } from '../apps/apps.js';
 import { join, ownHints } from '../apps/spec.js';
-import { get, send } from '../base/api.js';
+import { errorWithAdvice, get, send } from '../base/api.js';
 import { draw, drawSoon, h } from '../base/dom.js';
-import { all, can, known, need } from '../base/state.js';
+import { all, can, keyOf, known, need } from '../base/state.js';
 import { pack } from '../base/tar.js';
 import { bytes, plural, shortImage, when } from '../base/words.js';
 import { bare } from '../monitoring/logs.js';
-import { attempt, button, empty, facts, refused, save, small, tell, waiting } from '../widgets/parts.js';
-import { table } from '../widgets/table.js';
+import { anchor, attempt, barFill, button, empty, facts, goesTo, ICON_ONLY, pageLink, refused, save, small, tell, waiting } from '../widgets/parts.js';
+import { linkColumn, table, tableItems } from '../widgets/table.js';
 import { buttons, loaded } from '../widgets/views.js';
 import { imageTabs, ownerField, ownerFlag, ownerOf } from './registries.js';
 import { imageScan } from './scans.js';
 import { outdatedNote } from './updates.js';
 
-const SHOWN = 200, BUILD_LINES = 500, none = [];
+const SHOWN = 200, BUILD_LINES = 500;
 
 export const images = () => need('images', () => get('/v1/images', { all: !known.me.namespace || undefined }), { every: 20_000, isLive: true });
-export const imageLink = image => `#/images/${[image.namespace ?? '-', image.name].map(encodeURIComponent).join('/')}`;
+export const imageLink = image => pageLink('images', image.namespace ?? '-', image.name);
 const users = image => all('app').filter(app => app.services.some(service => service.image === image.name || (service.image_digest && service.image_digest === image.digest)));
-const appLinks = apps => apps.map((app, index) => [index > 0 && ', ', h('a', { href: appLink(app) }, app.name)]);
 
 /** The running `pulls` or `pushes` of this node. */
 const transfers = (kind, verb) => need(kind, () => get(`/v1/images/${kind}`), { every: 4000 }).value?.items.map(item => {
   const received = item.layers.reduce((total, layer) => total + layer.received_bytes, 0), size = item.layers.reduce((total, layer) => total + layer.size_bytes, 0);
-  return h('div.progress', { key: item.image }, h('i', { style: { width: `${size ? received / size * 100 : 0}%` } }), h('span', `${verb} ${item.image}: ${bytes(received)} of ${bytes(size)}`));
+  return h('div.progress', { key: item.image }, barFill(size ? received / size * 100 : 0), h('span', `${verb} ${item.image}: ${bytes(received)} of ${bytes(size)}`));
 });
 
 // MARK: Actions
@@ -60,7 +59,7 @@ async function followBuild(answer) {
     const lines = (rest + decoder.decode(piece.value, { stream: true })).split('\n');
     rest = lines.pop();
     for (const { log, images: built, error } of lines.filter(Boolean).map(line => JSON.parse(line))) {
-      if (error) throw Object.assign(new Error(error.detail), { hint: error.hint, actions: error.actions });
+      if (error) throw errorWithAdvice(error.detail, error);
       if (built) return built;
       if (log) buildLog = [...buildLog.slice(1 - BUILD_LINES), bare(log).trimEnd()];
     }
@@ -115,9 +114,9 @@ const push = action({
 });
 
 const remove = action({
-  label: 'Delete', title: image => `Delete ${shortImage(image.name)}?`, icon: 'delete', test: 'delete', endpoint: 'DELETE /v1/images', renew: 'images',
+  ...deletion, title: image => `Delete ${shortImage(image.name)}?`, endpoint: 'DELETE /v1/images', renew: 'images',
   loses: 'The image is deleted from this node. An imported or built image cannot be pulled again.', query: (_, image) => ({ name: image.name, owner: ownerOf(image), namespace: undefined }),
-  done() { location.hash = '#/images'; }, command: (_, image) => ['image', 'rm', image.name, ownerFlag(ownerOf(image))],
+  done: goesTo('#/images'), command: (_, image) => ['image', 'rm', image.name, ownerFlag(ownerOf(image))],
 });
 
 const isLocal = item => item.is_imported || item.is_built;
@@ -133,7 +132,7 @@ export const prune = action({
   values: async () => ({ unused: (await get('/v1/system/prune', { build_cache: true, all: true })).items }),
   fields: { imported: { label: 'Also delete imported and built images, which cannot be pulled again', widget: 'check', when: values => values.unused.some(isLocal) } },
   view: values => (prunable(values).length ? small(['Name', 'Node', 'Size'], prunable(values).slice(0, SHOWN).map(item => ({ key: `${item.node}/${item.namespace}/${item.name}`,
-    cells: [item.kind === 'image' ? h('code', shortImage(item.name)) : `Build cache ${item.name}`, item.node, bytes(item.size_bytes)] })), { label: 'Unused data' }) : h('p.dim', 'Nothing to delete.')),
+    cells: [item.kind === 'image' ? h('code', shortImage(item.name)) : `Build cache ${item.name}`, item.node, bytes(item.size_bytes)] })), 'Unused data') : h('p.dim', 'Nothing to delete.')),
   loses: (_, values) => `${values.unused ? summary(prunable(values)) : 'The images and caches'} will be deleted. No app needs them, now or for a rollback.`,
   body: values => ({ items: prunable(values), all: Boolean(values.imported) }),
   done({ items }) {
@@ -154,14 +153,14 @@ const download = image => attempt('save-image', async () => {
 export function imageList() {
   const found = images();
   return [imageTabs('images'), refused(found.error), outdatedNote(), can('GET /v1/images/pulls') && transfers('pulls', 'Pulling'), table({
-    id: 'images', label: 'Images', items: found.value?.items ?? none, isRead: Boolean(found.value || found.error), keyOf: image => (image.namespace ? `${image.namespace}/${image.name}` : image.name), href: imageLink, sort: 'size', down: true,
+    id: 'images', label: 'Images', ...tableItems(found), keyOf, href: imageLink, sort: 'size', down: true,
     words: image => [image.name, image.namespace, image.digest],
     columns: [
-      { id: 'name', name: 'Image', width: 'minmax(160px, 3fr)', narrow: 'minmax(0, 1fr)', class: 'mono', by: image => image.name,
-        cell: image => [h('a', { href: imageLink(image), title: image.name }, shortImage(image.name)), image.namespace && h('small', image.namespace)] },
+      linkColumn(imageLink, { name: 'Image', width: 'minmax(160px, 3fr)', class: 'mono',
+        cell: image => [h('a', { href: imageLink(image), title: image.name }, shortImage(image.name)), image.namespace && h('small', image.namespace)] }),
       { id: 'used', name: 'Used by', width: 'minmax(120px, 2fr)', by: image => users(image).length, cell: image => appLinks(users(image).slice(0, 3)) },
-      { id: 'size', name: 'Size', width: '100px', narrow: '84px', class: 'number', by: image => image.size_bytes, cell: image => bytes(image.size_bytes) },
-      { id: 'made', name: 'Created', width: '110px', by: image => image.created_at, cell: image => when(image.created_at) },
+      { id: 'size', name: 'Size', width: '100px', narrow: '84px', class: 'number', by: image => image.size_bytes, format: bytes },
+      { id: 'made', name: 'Created', width: '110px', by: image => image.created_at, format: when },
     ],
     tools: [h('span.dim', known.status && `On ${known.status.node}`), buttons([prune, build, importArchive, pull])],
   })];
@@ -170,15 +169,15 @@ export function imageList() {
 const detailFacts = details => [
   h('h3', 'Configuration'), facts([['Platform', details.platform], details.entrypoint?.length > 0 && ['Entrypoint', h('code', join(details.entrypoint))], details.command?.length > 0 && ['Command', h('code', join(details.command))],
     ['User', details.user || null], details.ports?.length > 0 && ['Ports', details.ports.join(', ')], details.volumes?.length > 0 && ['Volumes', details.volumes.join(', ')]]),
-  details.history?.length > 0 && h('section', h('h3', 'History'), small(['Step', 'Size'], details.history.map((step, index) => ({ key: index, cells: [h('span.wrap.mono', step.created_by ?? step.comment), bytes(step.size_bytes)] })), { label: 'History' }))];
+  details.history?.length > 0 && h('section', h('h3', 'History'), small(['Step', 'Size'], details.history.map((step, index) => ({ key: index, cells: [h('span.wrap.mono', step.created_by ?? step.comment), bytes(step.size_bytes)] })), 'History'))];
 
 export function imageView(owner, name) {
   const found = images(), image = found.value?.items.find(other => other.name === name && (other.namespace ?? '-') === owner);
-  if (!image) return { title: shortImage(name), body: found.value ? empty(`This node has no image \`${name}\`.`, h('a', { href: '#/images' }, 'All images')) : refused(found.error) || waiting() };
+  if (!image) return { title: shortImage(name), body: found.value ? empty(`This node has no image \`${name}\`.`, anchor('#/images', 'All images')) : refused(found.error) || waiting() };
   const details = need(`image/${owner}/${name}`, () => get('/v1/images/details', { name, owner: ownerOf(image) }), { stamp: image.digest });
   return {
     title: shortImage(name), label: `Image ${name}`,
-    tools: [buttons([tag, push], image), can('GET /v1/images/archive') && button('Download', { icon: 'save', busy: 'save-image', 'data-test': 'save-image', onclick: () => download(image) }), remove.button(image, { bare: true, kind: 'quiet' })],
+    tools: [buttons([tag, push], image), can('GET /v1/images/archive') && button('Download', { icon: 'save', busy: 'save-image', 'data-test': 'save-image', onclick: () => download(image) }), remove.button(image, ICON_ONLY)],
     body: h('div.pad', facts([['Name', h('code', name)], ['Digest', h('code', image.digest)], ['Size', bytes(image.size_bytes)], ['Created', when(image.created_at)], ['Namespace', image.namespace],
       ['Used by', users(image).length ? appLinks(users(image)) : 'none']]), imageScan(image), loaded(details, detailFacts)),
   };

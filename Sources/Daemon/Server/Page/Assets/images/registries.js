@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The logins with which nodes pull images.
-import { action, flags } from '../actions/action.js';
+import { action, addition, flags } from '../actions/action.js';
 import { ownHints } from '../apps/spec.js';
 import { h } from '../base/dom.js';
 import { can, known } from '../base/state.js';
 import { tabs } from '../widgets/parts.js';
-import { section } from '../widgets/views.js';
+import { SCOPE_COLUMN, section } from '../widgets/views.js';
 
 export const imageTabs = here => tabs([can('GET /v1/images') && ['images', 'Images', '#/images'], ['updates', 'Updates', '#/updates'], ['scans', 'Scans', '#/scans'], can('GET /v1/registries') && ['registries', 'Registries', '#/registries']], here, 'Images, updates, scans and registries');
 
@@ -15,7 +15,7 @@ export const ownerFlag = owner => owner && (owner === '*' ? ['--cluster-wide'] :
 export const ownerOf = item => item.namespace ?? '*';
 
 export const logIn = action({
-  label: 'Log in', title: 'Log in to a registry', submit: 'Log in', icon: 'plus', kind: 'primary', test: 'log-in-registry', formTest: 'registry-form', endpoint: 'PUT /v1/registries/{name}', renew: '/v1/registries',
+  label: 'Log in', title: 'Log in to a registry', submit: 'Log in', ...addition, test: 'log-in-registry', formTest: 'registry-form', endpoint: 'PUT /v1/registries/{name}', renew: '/v1/registries',
   text: 'Every node uses these credentials to pull the namespace\'s images from this registry. They replace an earlier login to it.',
   fields: () => ownHints({ name: { label: 'Registry', value: 'docker.io', mono: true }, username: 'User name', password: { label: 'Password or access token', widget: 'secret' }, owner: ownerField() }),
   done(login) {
@@ -34,4 +34,4 @@ const logOut = action({
 
 export const registryList = () => [imageTabs('registries'), h('div.page', section({
   title: 'Registries', heading: 'h1', path: '/v1/registries', key: login => `${login.namespace ?? ''}/${login.registry}`, actions: [logIn], rowActions: [logOut], none: 'No registry logins. Public images do not need one.',
-  columns: [['Registry', login => h('b', login.registry)], ['User name', login => login.username], ['Namespace', login => login.namespace ?? 'all']] }))];
+  columns: [['Registry', login => h('b', login.registry)], ['User name', login => login.username], SCOPE_COLUMN] }))];

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // The results of vulnerability scans.
-import { action, flags, sizeText } from '../actions/action.js';
+import { action, addition, flags, sizeText } from '../actions/action.js';
 import { ownHints } from '../apps/spec.js';
-import { at, get } from '../base/api.js';
+import { at, get, ifMissing } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { need } from '../base/state.js';
 import { prose, shortImage, state, when } from '../base/words.js';
-import { attempt, button, empty, facts, note, open, save, small } from '../widgets/parts.js';
+import { anchor, attempt, button, empty, facts, headerBar, open, proseNote, save, small } from '../widgets/parts.js';
 import { buttons, loaded } from '../widgets/views.js';
 import { imageTabs, ownerFlag } from './registries.js';
 
@@ -19,7 +19,7 @@ const counts = scan => SEVERITIES.filter(name => scan.result?.counts[name]).map(
 const order = scan => Object.keys(STATES).indexOf(scan.status);
 
 const scans = () => need('scans', () => get('/v1/image-scans'), { every: 10_000 });
-const scanner = () => need('scanner', () => get('/v1/image-scanner').catch(error => { if (error.status !== 404) throw error; return { isOff: true }; }), { every: 30_000 }).value;
+const scanner = () => need('scanner', () => get('/v1/image-scanner').catch(ifMissing({ isOff: true })), { every: 30_000 }).value;
 const isOn = () => scanner() && !scanner().isOff;
 
 /** Names the content of a row, even if its tag has moved. */
@@ -30,7 +30,7 @@ const scanning = { endpoint: 'POST /v1/image-scans', renew: 'scans', done: scan 
 const scanAgain = action({ ...ofScan, ...scanning, label: 'Scan', test: 'scan', body: (_, scan) => ({ image: referenceOf(scan) }), command: (_, scan) => ['image', 'scan', referenceOf(scan), ownerFlag(scan.owner)] });
 
 const scanOther = action({
-  ...scanning, label: 'Scan image', submit: 'Scan', icon: 'plus', kind: 'primary', test: 'scan-image', formTest: 'scan-form', when: isOn,
+  ...scanning, label: 'Scan image', submit: 'Scan', ...addition, test: 'scan-image', formTest: 'scan-form', when: isOn,
   fields: { image: { label: 'Image', placeholder: 'nginx:1.27', mono: true, test: 'scan-name', hint: 'A scan can take a few minutes.' } }, command: values => ['image', 'scan', values.image],
 });
 
@@ -70,12 +70,12 @@ const showFindings = row => attempt(`findings/${row.digest}`, async () => {
   const scan = await get(at('image-scans', row.digest), { namespace: row.owner }), { result, findings = [] } = scan;
   open({ title: shortImage(scan.image), wide: true, test: 'findings',
     tools: () => saveSBOM.button(scan),
-    body: () => [scan.error && note('bad', h('p', prose(`The last scan failed: ${scan.error}`))),
-      scan.status === 'outdated' && note('warn', h('p', 'The vulnerability database of this scan is outdated, so findings may be missing.')),
+    body: () => [scan.error && proseNote('bad', `The last scan failed: ${scan.error}`),
+      scan.status === 'outdated' && proseNote('warn', 'The vulnerability database of this scan is outdated, so findings may be missing.'),
       facts([['Status', status(scan)], ['Digest', h('code', scan.digest)], result && ['Scanned', when(result.scanned_at)], result && ['Database updated', when(result.database_updated_at)],
         result && ['Packages', [result.packages, result.os].filter(part => part !== undefined).join(', ')], ['Findings', counts(scan) || null]]),
       findings.length > 0 && small(['Severity', 'ID', 'Package', 'Installed', 'Fixed', 'Title'], findings.map((item, index) => ({ key: index,
-        cells: [item.severity, h('code', item.id), item.package_name, item.installed_version, item.fixed_version ?? 'no fix', item.title ?? ''] })), { label: 'Findings' })] });
+        cells: [item.severity, h('code', item.id), item.package_name, item.installed_version, item.fixed_version ?? 'no fix', item.title ?? ''] })), 'Findings')] });
 });
 
 const detailsButton = scan => scan.attempted_at && button('Details', { kind: 'quiet', 'data-test': `findings-${scan.status}`, onclick: () => showFindings(scan) });
@@ -89,14 +89,14 @@ function row(scan) {
 /** A part of an image's view. */
 export function imageScan(image) {
   const scan = scans().value?.items.find(other => other.digest === image.digest && other.owner === image.namespace), subject = { id: image.digest, image: image.name, owner: image.namespace };
-  return scanner() && h('section', { 'data-test': 'image-scan' }, h('header.split', h('h3', 'Vulnerabilities'), h('div.tools', scan && detailsButton(scan), buttons([scanAgain, saveSBOM], subject, { kind: 'quiet' }))),
-    !isOn() ? h('p.dim', h('a', { href: '#/scans' }, 'Image scanning'), ' is off.') : scan ? h('p', status(scan), counts(scan) && `: ${counts(scan)}`) : h('p.dim', 'The image has not been scanned.'));
+  return scanner() && h('section', { 'data-test': 'image-scan' }, headerBar(h('h3', 'Vulnerabilities'), scan && detailsButton(scan), buttons([scanAgain, saveSBOM], subject, { kind: 'quiet' })),
+    !isOn() ? h('p.dim', anchor('#/scans', 'Image scanning'), ' is off.') : scan ? h('p', status(scan), counts(scan) && `: ${counts(scan)}`) : h('p.dim', 'The image has not been scanned.'));
 }
 
 const scanTable = ({ items }) => (items.length ? [
-  small(['Image', 'Status', 'Findings', 'Last scan', 'Used by', ''], items.toSorted((one, other) => order(one) - order(other)).slice(0, ROWS_MAX).map(row), { label: 'Scans' }),
+  small(['Image', 'Status', 'Findings', 'Last scan', 'Used by', ''], items.toSorted((one, other) => order(one) - order(other)).slice(0, ROWS_MAX).map(row), 'Scans'),
   items.length > ROWS_MAX && h('p.dim', prose('`hivemind image scan ls` lists the remaining images.'))] : empty('No images are in use or scanned.'));
 
 export const scanList = () => [imageTabs('scans'), h('div.page', { 'data-test': 'scans' },
-  h('header.split', h('h1', 'Scans'), h('div.tools', scanner() && buttons([stopScanner, setScanner, scanOther]))),
-  scanner()?.isOff && note('warn', h('p', 'Image scanning is off.')), loaded(scans(), scanTable))];
+  headerBar(h('h1', 'Scans'), scanner() && buttons([stopScanner, setScanner, scanOther])),
+  scanner()?.isOff && proseNote('warn', 'Image scanning is off.'), loaded(scans(), scanTable))];

@@ -4,9 +4,9 @@ import { action, flags, inNamespace } from '../actions/action.js';
 import { appLink } from '../apps/apps.js';
 import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
-import { all, need, renew } from '../base/state.js';
+import { all, keyOf, need, renew } from '../base/state.js';
 import { moment, plural, prose, shortImage, state } from '../base/words.js';
-import { button, note, why } from '../widgets/parts.js';
+import { anchor, button, headerBar, note, why } from '../widgets/parts.js';
 import { loaded, section } from '../widgets/views.js';
 import { imageTabs } from './registries.js';
 
@@ -38,9 +38,9 @@ function schedule(item) {
 
 /** A note that names the outdated services of one app, or of all apps. */
 export function outdatedNote(app) {
-  const { value } = app ? outdated(`${app.namespace}/${app.name}`, [app], () => ({ namespace: app.namespace, app: app.name })) : outdated('note', all('app'));
+  const { value } = app ? outdated(keyOf(app), [app], () => ({ namespace: app.namespace, app: app.name })) : outdated('note', all('app'));
   const names = value?.items.map(nameOf) ?? [], rest = names.length > NAMED ? ` and ${plural(names.length - NAMED, 'other service')}` : '';
-  return names.length > 0 && note('idle', h('p', { 'data-test': 'outdated-note' }, `A newer image is available for ${names.slice(0, NAMED).join(', ')}${rest}. `, h('a', { href: '#/updates' }, 'Show updates')));
+  return names.length > 0 && note('idle', h('p', { 'data-test': 'outdated-note' }, `A newer image is available for ${names.slice(0, NAMED).join(', ')}${rest}. `, anchor('#/updates', 'Show updates')));
 }
 
 /** The first visit and the button ask the registries again. */
@@ -60,14 +60,14 @@ function checkAgain() {
 export function updateList() {
   const found = outdated('list', all('app'), freshness);
   return [imageTabs('updates'), h('div.page',
-    h('header.split', h('div', h('h1', 'Outdated images'), h('p.dim', prose('The tags of these services now point to a newer digest. To update a service on a schedule, set `x-hivemind.auto_update` in its Compose file.'))),
-      h('div.tools', button('Check again', { 'data-test': 'check-updates', onclick: checkAgain }))),
+    headerBar(h('div', h('h1', 'Outdated images'), h('p.dim', prose('The tags of these services now point to a newer digest. To update a service on a schedule, set `x-hivemind.auto_update` in its Compose file.'))),
+      button('Check again', { 'data-test': 'check-updates', onclick: checkAgain })),
     loaded(found, ({ items, unchecked = [] }) => [
       unchecked.map(item => why({ ...item.reason, message: `Cannot check \`${nameOf(item)}\`: ${item.reason.message}` })),
       section({
         label: 'Outdated images', test: 'outdated', items, key: item => `${item.namespace}/${nameOf(item)}`, rowActions: [update],
         none: unchecked.length ? 'No newer image was found.' : 'All images are up to date.',
-        columns: [['Service', item => [h('a', { href: appLink(appOf(item)) }, nameOf(item)), h('small', item.namespace)]], ['Image', item => h('code', shortImage(item.image))],
+        columns: [['Service', item => [anchor(appLink(appOf(item)), nameOf(item)), h('small', item.namespace)]], ['Image', item => h('code', shortImage(item.image))],
           ['Digest', item => digest(item.digest)], ['Latest', item => digest(item.latest_digest)], ['Update', schedule]],
       })]))];
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Validates and deploys a model definition, like `hivemind model validate` and `hivemind model apply`.
-import { action, flags, inNamespace } from '../actions/action.js';
-import { at, get } from '../base/api.js';
+import { action, addition, flags, inChosenNamespace, inNamespace } from '../actions/action.js';
+import { at, get, ifMissing } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { can, keep, keyOf } from '../base/state.js';
 import { plural, prose, state } from '../base/words.js';
@@ -19,7 +19,7 @@ function results(items) {
   const failed = having(items, 'fail'), warned = having(items, 'warn');
   return h('section.report', { 'data-test': 'report', made: node => node.scrollIntoView({ block: 'nearest' }) },
     note(failed ? 'bad' : warned ? 'warn' : 'good', h('p', { role: 'status' }, failed ? `${plural(failed, 'check')} failed.` : warned ? `Valid, with ${plural(warned, 'warning')}.` : 'All checks passed.')),
-    small(['Check', 'Result', 'Details'], items.map((one, index) => ({ key: index, cells: [one.check, state(verdicts[one.verdict]), [h('span.wrap', prose(one.detail)), one.hint && h('small', prose(one.hint))]] })), { label: 'Checks' }));
+    small(['Check', 'Result', 'Details'], items.map((one, index) => ({ key: index, cells: [one.check, state(verdicts[one.verdict]), [h('span.wrap', prose(one.detail)), one.hint && h('small', prose(one.hint))]] })), 'Checks'));
 }
 
 /** Plans the deploy, which checks policies, quotas, the image and the placement. */
@@ -56,7 +56,7 @@ async function validate(values, weights, request) {
   const namespace = values.namespace ?? weights?.namespace;
   const { model: name, items, service } = await request({ endpoint: CHECK, query: { strict: true, dry_run: undefined }, body: { text: values.text } });
   if (!service) return { items };
-  const old = await get(at('apps', name), { namespace }).catch(error => { if (error.status !== 404) throw error; }), body = { services: [service], canary: old && values.canary };
+  const old = await get(at('apps', name), { namespace }).catch(ifMissing()), body = { services: [service], canary: old && values.canary };
   if (old && !isModel(old)) items.push(item('name', 'fail', { message: `app \`${name}\` exists and is not a model`, hint: 'choose another name' }));
   else items.push(...await placement(request, name, body));
   return { name, items, old, body };
@@ -84,7 +84,7 @@ const weightsField = { label: 'Start from weights', test: 'definition-source', s
 
 /** The subject, if any, is the weights to serve. */
 export const deployModel = action({
-  ...definitionForm, label: 'Deploy', title: 'Deploy a model', submit: 'Deploy', icon: 'plus', kind: 'primary', test: 'deploy-model', endpoint: 'PUT /v1/apps/{name}', also: [CHECK, PLAN],
+  ...definitionForm, label: 'Deploy', title: 'Deploy a model', submit: 'Deploy', ...addition, test: 'deploy-model', endpoint: 'PUT /v1/apps/{name}', also: [CHECK, PLAN],
   fields: weights => ({ source: weightsField, namespace: namespaceField(weights), text: definitionField,
     canary: { label: 'Canary, if the model exists', advanced: true, hint: undefined, placeholder: 'None: update all replicas', options: [['1', '1 replica'], ['25%', '25% of the replicas'], ['50%', '50% of the replicas']] } }),
   async values(weights) {
@@ -110,5 +110,5 @@ export const deployModel = action({
     location.hash = modelLink(app);
     return `Deploying \`${app.name}\`.`;
   },
-  command: (values, weights) => ['model', 'apply', '--file', 'model.yaml', flags({ canary: values.canary }), inNamespace({ namespace: values.namespace ?? weights?.namespace })],
+  command: (values, weights) => ['model', 'apply', '--file', 'model.yaml', flags({ canary: values.canary }), inChosenNamespace(values, weights)],
 });

@@ -6,7 +6,7 @@ import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { all, need } from '../base/state.js';
 import { bytes, state } from '../base/words.js';
-import { empty, facts, refused, small, waiting } from '../widgets/parts.js';
+import { empty, facts, headerBar, refused, small, waiting } from '../widgets/parts.js';
 import { buttons } from '../widgets/views.js';
 
 const hubAction = { renew: ['hub-', 'library/'], noCommand: 'The CLI has no verb for the default hub. Scripts use the API.' };
@@ -31,13 +31,13 @@ const reset = action({
 export function hubSettings() {
   const found = need('hub-settings', () => get('/v1/hub/settings'), { isLive: true }), now = found.value;
   if (!now) return refused(found.error) || waiting();
-  return [h('header.split', h('p.dim', 'Searches and installations use this hub unless they name another.'),
-    h('div.tools', buttons([reset, edit], now))),
+  return [headerBar(h('p.dim', 'Searches and installations use this hub unless they name another.'),
+    buttons([reset, edit], now)),
   facts([['Address', h('code', now.endpoint)], ['Access token', now.has_token ? 'stored' : 'none'], ['Cache refresh', now.sync_interval === 'off' ? 'off' : `every ${now.sync_interval}`]])];
 }
 
 export function gpus() {
   const rows = all('node').flatMap(node => (node.devices ?? []).filter(device => device.name.includes('/gpu=')).map(device => ({ key: `${node.name}/${device.name}`, cells: [node.name, h('code', device.name), device.model ?? '–', bytes(device.memory_bytes),
     state(device.gone ? { tone: 'bad', word: 'Missing' } : device.task ? { tone: 'good', word: 'Reserved' } : { tone: 'idle', word: 'Free' })] })));
-  return rows.length ? small(['Node', 'Device', 'Model', 'Memory', 'State'], rows, { label: 'GPUs' }) : empty('No node has a GPU that can be reserved.');
+  return rows.length ? small(['Node', 'Device', 'Model', 'Memory', 'State'], rows, 'GPUs') : empty('No node has a GPU that can be reserved.');
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Reads the served models and the installed weights, and links to them. The pages of both need both.
-import { at, get } from '../base/api.js';
+import { get, getObject } from '../base/api.js';
 import { all, isRead, keyOf, need, revision } from '../base/state.js';
+import { objectLink, pageLink } from '../widgets/parts.js';
 
 export const isModel = app => app.services.some(service => service.spec.labels?.['hivemind.model']);
-export const modelLink = (model, ...rest) => `#/models/${[model.namespace, model.name, ...rest].map(encodeURIComponent).join('/')}`;
+export const modelLink = (model, ...rest) => pageLink('models', model.namespace, model.name, ...rest);
 
 let stamped, stamp;
 /** Changes when the event stream changes the app of a model. Empty if there is no model. */
@@ -19,9 +20,9 @@ export function modelStamp() {
 const none = { value: { items: [] } };
 export const served = () => (!isRead('app') ? {} : modelStamp() ? need('models', () => get('/v1/models'), { stamp: modelStamp(), retries: true }) : none);
 
-export const weightsLink = weights => `#/weights/${encodeURIComponent(weights.namespace)}/${encodeURIComponent(weights.name)}`;
+export const weightsLink = weights => objectLink('weights', weights);
 export const isReady = weights => weights.volumes.every(copy => copy.phase === 'ready');
 
 export const weightsStamp = () => `${revision('installation', 'volume', 'app')}/${modelStamp()}`;
 export const installed = () => need('weights', () => get('/v1/weights'), { stamp: weightsStamp(), retries: true });
-export const readWeights = weights => get(at('weights', weights), { namespace: weights.namespace });
+export const readWeights = weights => getObject('weights', weights);

@@ -5,14 +5,14 @@ import { get } from '../base/api.js';
 import { draw, h, icon } from '../base/dom.js';
 import { need, renew, revision } from '../base/state.js';
 import { bytes, count, plural, state, when } from '../base/words.js';
-import { attempt, button, check, choice, empty, facts, field, input, note, refused, small, waiting } from '../widgets/parts.js';
+import { anchor, attempt, button, check, chipButton, chipGroup, choice, empty, facts, field, headerBar, input, note, pageLink, refused, small, waiting } from '../widgets/parts.js';
 import { installed, isReady, weightsLink } from './inventory.js';
 import { fileList, install, proposalView } from './weights.js';
 
 const SHOWN = 100;
 const form = { query: '', collection: '', task: '', runtime: '', isCompatible: false, endpoint: '', found: null, error: null };
 const endpoint = () => form.endpoint.trim() || undefined;
-const libraryLink = item => `#/library/${encodeURIComponent(item.model)}`;
+const libraryLink = item => pageLink('library', item.model);
 
 const live = () => ({ stamp: revision('hub'), retries: true });
 export const hubCache = () => need('library/count', () => get('/v1/hub/cache', { limit: 1 }), live());
@@ -68,15 +68,15 @@ export function libraryList() {
   const matches = item => words.every(word => `${item.model} ${item.task ?? ''}`.toLowerCase().includes(word));
   const source = collection ? collection.models.map(item => all.get(item.model)).filter(matches) : found?.items ?? [...all.values()].filter(matches).sort((a, b) => (b.downloads ?? 0) - (a.downloads ?? 0));
   const shown = source.filter(item => (!form.task || item.task === form.task) && (!form.runtime || item.runtimes?.includes(form.runtime)) && (!form.isCompatible || item.runtimes?.length));
-  const chip = (name, title) => h('button.chip', { key: name, type: 'button', 'aria-pressed': String(form.collection === name), 'data-test': `collection-${name || 'all'}`, onclick: () => { form.collection = name; draw(); } }, title);
-  return h('div.page.library', h('header.split', h('h1', 'Library'), h('div.tools', cache.value && h('span.dim', { 'data-test': 'hub-cache' }, `${plural(cache.value.count, 'model')} cached`, cache.value.refreshed_at && [', updated ', when(cache.value.refreshed_at)]),
-    refresh.button())),
+  const chip = (name, title) => chipButton(form.collection === name, { key: name, 'data-test': `collection-${name || 'all'}`, onclick: () => { form.collection = name; draw(); } }, title);
+  return h('div.page.library', headerBar(h('h1', 'Library'), cache.value && h('span.dim', { 'data-test': 'hub-cache' }, `${plural(cache.value.count, 'model')} cached`, cache.value.refreshed_at && [', updated ', when(cache.value.refreshed_at)]),
+    refresh.button()),
   h('form.bar', { role: 'search', onsubmit: event => { event.preventDefault(); if (canSearch && words.length) search(); } },
     h('label.filter', icon('search'), input(form, 'query', { type: 'search', placeholder: 'Search models', 'aria-label': 'Search models', 'data-search': true, 'data-test': 'model-words' }), h('kbd', '/')),
     canSearch && button('Search the hub', { type: 'submit', kind: 'primary', busy: 'hub-search', 'data-test': 'search-models', ...(words.length ? {} : { disabled: true }) }),
     choice(form, 'task', options('All tasks', [...all.values()].map(item => item.task), form.task), { 'aria-label': 'Task', 'data-test': 'task' }),
     choice(form, 'runtime', options('All runtimes', [...all.values()].flatMap(item => item.runtimes ?? []), form.runtime), { 'aria-label': 'Runtime', 'data-test': 'runtime' }), check(form, 'isCompatible', 'Compatible only')),
-  h('div.chips', { role: 'group', 'aria-label': 'Collections' }, chip('', 'All'), lists.value?.items.map(item => chip(item.name, item.title))),
+  chipGroup('Collections', chip('', 'All'), lists.value?.items.map(item => chip(item.name, item.title))),
   refused(form.error ?? lists.error ?? cache.error), found?.answered_at && note('warn', h('p', 'The hub is not responding. These results were cached ', when(found.answered_at), '.')),
   !lists.value && !lists.error ? waiting() : h('section', { 'data-test': 'library' }, h('p.dim', { role: 'status' }, collection?.description ?? `${plural(shown.length, 'model')} from ${found ? 'the hub' : 'the collections and the cache'}.`),
     shown.length ? h('ul.cards', shown.map(card)) : empty(words.length && !found && canSearch ? 'No cached model matches. Press Enter to search the hub.' : 'No model matches.')),
@@ -98,9 +98,9 @@ export function libraryView(...parts) {
       details?.answered_at && note('warn', h('p', 'The hub is not responding. These details were cached ', when(details.answered_at), '.')),
       facts([['Task', item.task ?? details?.proposal?.task], ['Library', item.library], ['Architecture', details?.proposal?.architecture], ['License', details?.license], ['Size', details && bytes(details.size_bytes)],
         ['GPU memory, estimated', details?.gpu_memory_bytes && bytes(details.gpu_memory_bytes)], ['Downloads', number(item.downloads)], ['Likes', number(item.likes)], !details && ['Runtimes', runtimes(item)],
-        copies.length > 0 && ['Installed as', copies.map(weights => h('div', h('a', { href: weightsLink(weights) }, weights.name)))]]),
+        copies.length > 0 && ['Installed as', copies.map(weights => h('div', anchor(weightsLink(weights), weights.name)))]]),
       !readModel.allowed() ? h('p.dim', 'Files and compatibility details come from the hub, which requires the operator role.') : !details && !found.error && waiting(),
       details && [proposalView(details.proposal), h('section', h('h3', 'Nodes'), small(['Node', 'Free disk space', 'GPUs'], details.nodes.map(node => ({ key: node.node, cells: [node.node, yesNo(node.has_room, bytes(node.free_bytes)),
-        node.gpu_count ? yesNo(node.has_gpu_memory, `${node.gpu_count} (${bytes(node.gpu_memory_bytes)})`) : 'none'] })), { label: 'Nodes' })), fileList(details.files)]),
+        node.gpu_count ? yesNo(node.has_gpu_memory, `${node.gpu_count} (${bytes(node.gpu_memory_bytes)})`) : 'none'] })), 'Nodes')), fileList(details.files)]),
   };
 }

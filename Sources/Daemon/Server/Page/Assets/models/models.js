@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 // Served models. Each is an app whose service has the label `hivemind.model`.
-import { action, inNamespace } from '../actions/action.js';
+import { action, inNamespace, ownName } from '../actions/action.js';
 import { appLink, progress } from '../apps/apps.js';
 import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { can, isRead, keep, keyOf, need, one, revision, tasks } from '../base/state.js';
-import { answering, bytes, cores, readyText, shortImage, state, taskState, when } from '../base/words.js';
+import { answering, bytes, capitalised, cores, readyText, shortImage, state, taskState, when } from '../base/words.js';
 import { logView } from '../monitoring/logs.js';
 import { timeline } from '../monitoring/timeline.js';
-import { copyable, empty, facts, refused, small, tabs, waiting, why } from '../widgets/parts.js';
-import { table } from '../widgets/table.js';
-import { buttons } from '../widgets/views.js';
+import { anchor, copyable, empty, facts, ICON_ONLY, refused, small, tabs, waiting, why } from '../widgets/parts.js';
+import { linkColumn, table, tableItems } from '../widgets/table.js';
+import { buttons, loaded } from '../widgets/views.js';
 import { deployModel, validateDefinition, validateServed } from './definition.js';
 import { installed, isModel, modelLink, modelStamp, served, weightsLink } from './inventory.js';
 
 const tones = { running: 'good', deploying: 'busy', loading: 'busy', canary: 'busy', deleting: 'busy', degraded: 'warn', failed: 'bad' };
-export const modelState = model => ({ tone: tones[model.state] ?? 'idle', word: model.state[0].toUpperCase() + model.state.slice(1) });
+export const modelState = model => ({ tone: tones[model.state] ?? 'idle', word: capitalised(model.state) });
 
 const modelAction = (verb, endpoint, message, more) => action({
-  label: verb[0].toUpperCase() + verb.slice(1), test: `${verb}-model`, endpoint, command: (_, model) => ['model', verb === 'delete' ? 'undeploy' : verb, model.name, inNamespace(model)],
+  label: capitalised(verb), test: `${verb}-model`, endpoint, command: (_, model) => ['model', verb === 'delete' ? 'undeploy' : verb, model.name, inNamespace(model)],
   done(app, _, model) {
     if (app?.name) keep('app', app); else location.hash = '#/models';
     return message(model);
@@ -35,32 +35,32 @@ const promote = modelAction('promote', 'POST /v1/apps/{name}/rollout', model => 
   when: model => model.state === 'canary', body: () => ({ step: 'promote' }) });
 
 const remove = modelAction('delete', 'DELETE /v1/apps/{name}', model => `Deleting \`${model.name}\`.`, {
-  title: model => `Delete model ${model.name}?`, icon: 'delete', test: 'delete', when: model => model.state !== 'deleting', confirm: model => model.name,
+  title: model => `Delete model ${model.name}?`, icon: 'delete', test: 'delete', when: model => model.state !== 'deleting', confirm: ownName,
   loses: 'The model\'s replicas, versions and logs are deleted. Its weights are kept.' });
 
 /** A model names a volume. With a copy for each replica, the name contains a placeholder, so the volume's users are compared. */
 function weightsOf(model) {
   const weights = model.weights && installed().value?.items.find(item => item.namespace === model.namespace && item.volumes.some(copy => copy.used_by.includes(model.name)));
-  return weights ? h('a', { href: weightsLink(weights) }, weights.name) : model.weights ?? model.fetch ?? '–';
+  return weights ? anchor(weightsLink(weights), weights.name) : model.weights ?? model.fetch ?? '–';
 }
 
 export function modelList() {
   const found = served();
   return [found.error && h('div.pad', refused(found.error)), table({
-    id: 'models', label: 'Models', items: found.value?.items ?? [], isRead: Boolean(found.value || found.error), keyOf, href: modelLink,
+    id: 'models', label: 'Models', ...tableItems(found), keyOf, href: modelLink,
     words: model => [model.name, model.namespace, model.runtime, model.weights, model.fetch, model.state],
-    chips: [{ id: '', name: 'All' }, { id: 'active', name: 'Active', fits: model => model.state !== 'inactive' }, { id: 'inactive', name: 'Inactive', fits: model => model.state === 'inactive' }],
+    chips: [{ id: 'active', name: 'Active', fits: model => model.state !== 'inactive' }, { id: 'inactive', name: 'Inactive', fits: model => model.state === 'inactive' }],
     columns: [
-      { id: 'name', name: 'Name', width: 'minmax(110px, 2fr)', narrow: 'minmax(0, 1fr)', by: model => model.name, cell: model => [h('a', { href: modelLink(model) }, model.name), model.namespace !== 'default' && h('small', model.namespace)] },
+      linkColumn(modelLink, { width: 'minmax(110px, 2fr)' }),
       { id: 'state', name: 'State', width: '100px', narrow: '100px', by: model => model.state, cell: model => state(modelState(model)) },
       { id: 'ready', name: 'Ready', width: '56px', narrow: '50px', by: model => model.replicas.ready, cell: model => readyText(model.replicas) },
-      { id: 'runtime', name: 'Runtime', width: 'minmax(60px, 1fr)', by: model => model.runtime, cell: model => model.runtime },
+      { id: 'runtime', name: 'Runtime', width: 'minmax(60px, 1fr)', by: model => model.runtime },
       { id: 'weights', name: 'Weights', width: 'minmax(60px, 2fr)', by: model => model.weights ?? model.fetch, cell: weightsOf },
       can('POST /v1/apps/{name}/stop') && { id: 'tools', width: '170px', class: 'number', by: () => '',
         cell: model => [promote, activate, deactivate].map(each => each.button(model, { key: each.description.label, kind: 'quiet', 'aria-label': `${each.description.label} ${model.name}` })) },
     ].filter(Boolean),
     tools: buttons([validateDefinition, deployModel]),
-    none: empty('No models are served.', h('p.dim', 'Install a model from the ', h('a', { href: '#/library' }, 'Library'), ', then deploy its ', h('a', { href: '#/weights' }, 'weights'), '.')),
+    none: empty('No models are served.', h('p.dim', 'Install a model from the ', anchor('#/library', 'Library'), ', then deploy its ', anchor('#/weights', 'weights'), '.')),
   })];
 }
 
@@ -70,10 +70,10 @@ function overview(model, app) {
     progress(app), why(model.reason, modelState(model).tone),
     ['failed', 'rolled_back'].includes(app.rollout?.state) && app.rollout.reason?.message !== model.reason?.message && why(app.rollout.reason, 'bad'),
     facts([['Runtime', model.runtime], ['Version', model.version], ['Weights', weightsOf(model)], ['Namespace', model.namespace],
-      ['App', h('a', { href: appLink(app) }, 'Scale, charts and releases')], ['Updated', when(app.updated_at)]]),
+      ['App', anchor(appLink(app), 'Scale, charts and releases')], ['Updated', when(app.updated_at)]]),
     model.address && h('section', h('h3', 'OpenAI API, inside the cluster'), copyable(model.address, 'model-address')),
     replicas.length > 0 && h('section', h('h3', 'Replicas'), small(['#', 'State', 'Node', 'Restarts', 'Started'], replicas.map(task => ({ key: task.id, cells: [
-      h('a', { href: appLink(app, 'replica', task.id) }, task.replica ?? task.id.slice(0, 6)), state(taskState(task)), task.node, task.restarts, when(task.started_at ?? task.created_at)] })), { label: 'Replicas' })));
+      anchor(appLink(app, 'replica', task.id), task.replica ?? task.id.slice(0, 6)), state(taskState(task)), task.node, task.restarts, when(task.started_at ?? task.created_at)] })), 'Replicas')));
 }
 
 function config(model, app) {
@@ -84,7 +84,7 @@ function config(model, app) {
 
 function events(model) {
   const found = need(`model-events/${keyOf(model)}`, () => get('/v1/timeline', { app: model.name, namespace: model.namespace, limit: 200 }), { stamp: `${modelStamp()}${revision('timeline')}`, retries: true });
-  return h('div.pad', refused(found.error), found.value ? found.value.items.length ? timeline(found.value.items, true) : empty('No events yet.') : !found.error && waiting());
+  return h('div.pad', loaded(found, ({ items }) => (items.length ? timeline(items, true) : empty('No events yet.'))));
 }
 
 const logs = model => logView(model.name, { path: '/v1/logs', query: { namespace: model.namespace, target: model.name } });
@@ -99,7 +99,7 @@ export function modelView(namespace, name, tab) {
   const [here, , body] = pages.find(([id]) => id === tab) ?? pages[0];
   return {
     title: name, label: `Model ${name}`, head: state(modelState(model)), isFull: here === 'logs', body: body(model, app),
-    tools: [validateServed.button(app), buttons([activate, deactivate], model), remove.button(model, { bare: true, kind: 'quiet' })],
+    tools: [validateServed.button(app), buttons([activate, deactivate], model), remove.button(model, ICON_ONLY)],
     tabs: tabs(pages.map(([id, title]) => [id, title, modelLink(model, id)]), here, name),
   };
 }

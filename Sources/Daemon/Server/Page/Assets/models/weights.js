@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The files of installed models.
-import { action, flags, inNamespace } from '../actions/action.js';
-import { appLink } from '../apps/apps.js';
+import { action, addition, commandOn, deletion, flags, inNamespace, ownName } from '../actions/action.js';
+import { appsByName } from '../apps/apps.js';
 import { jobLink } from '../apps/jobs.js';
 import { ownHints } from '../apps/spec.js';
 import { draw, h } from '../base/dom.js';
@@ -9,8 +9,8 @@ import { all, can, keyOf, need, one } from '../base/state.js';
 import { bytes, plural, prose, state, when } from '../base/words.js';
 import { volumeLink } from '../data/files.js';
 import { namespaceField } from '../data/secrets.js';
-import { empty, facts, note, refused, small, waiting, why } from '../widgets/parts.js';
-import { table } from '../widgets/table.js';
+import { anchor, empty, facts, goesTo, note, refused, small, waiting, why } from '../widgets/parts.js';
+import { linkColumn, table, tableItems } from '../widgets/table.js';
 import { buttons } from '../widgets/views.js';
 import { deployModel } from './definition.js';
 import { installed, isReady, readWeights, weightsLink, weightsStamp } from './inventory.js';
@@ -24,7 +24,7 @@ const phases = { failed: ['bad', 'Failed'], fetching: ['busy', 'Downloading'], c
 const share = (part, whole) => (whole > 0 ? Math.min(100, Math.floor(part / whole * 100)) : 0);
 
 /** The state of the copy that is furthest from ready. */
-export function weightsState({ volumes, size_bytes: size }) {
+function weightsState({ volumes, size_bytes: size }) {
   const [tone, word] = phases[Object.keys(phases).find(phase => volumes.some(copy => copy.phase === phase))] ?? phases.waiting;
   return { tone, word: tone === 'busy' ? `${word} ${share(volumes.reduce((sum, copy) => sum + (copy.received_bytes ?? 0), 0), size * volumes.length)} %` : word };
 }
@@ -32,7 +32,7 @@ export function weightsState({ volumes, size_bytes: size }) {
 const patterns = text => text?.split(/[\s,]+/).filter(Boolean);
 
 export const install = action({
-  label: 'Install a model', submit: 'Install', icon: 'plus', kind: 'primary', test: 'install-model', formTest: 'model-form', endpoint: 'POST /v1/weights', renew: 'weights',
+  label: 'Install a model', submit: 'Install', ...addition, test: 'install-model', formTest: 'model-form', endpoint: 'POST /v1/weights', renew: 'weights',
   fields: () => ownHints({
     model: { label: 'Model', placeholder: 'Qwen/Qwen3-0.6B-GGUF', mono: true, hint: 'The model\'s name on the hub.' },
     include: { label: 'File filter', widget: 'text', placeholder: 'all files, or *Q4_K_M*', mono: true, short: true }, revision: { label: 'Revision', placeholder: 'main', short: true },
@@ -63,7 +63,7 @@ const verify = action({
     location.hash = weightsLink(weights);
     return `Verifying the checksums of \`${weights.name}\`.`;
   },
-  command: (_, weights) => ['model', 'verify', weights.name, inNamespace(weights)],
+  command: commandOn('model', 'verify'),
 });
 
 const retry = action({
@@ -73,24 +73,24 @@ const retry = action({
 });
 
 const remove = action({
-  label: 'Delete', title: weights => `Delete weights ${weights.name}?`, icon: 'delete', test: 'delete', endpoint: 'DELETE /v1/weights/{name}', renew: 'weights', confirm: weights => weights.name,
-  loses: 'The files are deleted from every node. You can download them again.', done() { location.hash = '#/weights'; }, command: (_, weights) => ['model', 'uninstall', weights.name, inNamespace(weights)],
+  ...deletion, title: weights => `Delete weights ${weights.name}?`, endpoint: 'DELETE /v1/weights/{name}', renew: 'weights', confirm: ownName,
+  loses: 'The files are deleted from every node. You can download them again.', done: goesTo('#/weights'), command: commandOn('model', 'uninstall'),
 });
 
-const users = weights => (usersOf(weights).length ? usersOf(weights).map((name, index) => [index > 0 && ', ', h('a', { href: appLink({ name, namespace: weights.namespace }) }, name)]) : h('span.dim', 'none'));
+const users = weights => appsByName(usersOf(weights), weights.namespace);
 const lastUse = weights => (weights.last_used_at ? when(weights.last_used_at) : h('span.dim', 'never'));
 
 export function weightsList() {
   const found = installed();
   return [found.error && h('div.pad', refused(found.error)), table({
-    id: 'weights', label: 'Weights', items: found.value?.items ?? [], isRead: Boolean(found.value || found.error), keyOf, href: weightsLink,
+    id: 'weights', label: 'Weights', ...tableItems(found), keyOf, href: weightsLink,
     words: weights => [weights.name, weights.namespace, weights.model, ...weights.volumes.map(copy => copy.node), ...usersOf(weights)],
-    chips: [{ id: '', name: 'All' }, { id: 'unused', name: 'Unused', fits: weights => !usersOf(weights).length }, { id: 'incomplete', name: 'Incomplete', fits: weights => !isReady(weights) }],
+    chips: [{ id: 'unused', name: 'Unused', fits: weights => !usersOf(weights).length }, { id: 'incomplete', name: 'Incomplete', fits: weights => !isReady(weights) }],
     columns: [
-      { id: 'name', name: 'Name', width: 'minmax(90px, 2fr)', narrow: 'minmax(0, 1fr)', by: weights => weights.name, cell: weights => [h('a', { href: weightsLink(weights) }, weights.name), weights.namespace !== 'default' && h('small', weights.namespace)] },
-      { id: 'model', name: 'Model', width: 'minmax(0, 3fr)', by: weights => weights.model, cell: weights => weights.model },
+      linkColumn(weightsLink, { width: 'minmax(90px, 2fr)' }),
+      { id: 'model', name: 'Model', width: 'minmax(0, 3fr)', by: weights => weights.model },
       { id: 'state', name: 'State', width: '156px', narrow: '150px', by: weights => weightsState(weights).word, cell: weights => state(weightsState(weights)) },
-      { id: 'size', name: 'Size', width: '70px', narrow: '70px', class: 'number', by: weights => weights.size_bytes, cell: weights => bytes(weights.size_bytes) },
+      { id: 'size', name: 'Size', width: '70px', narrow: '70px', class: 'number', by: weights => weights.size_bytes, format: bytes },
       { id: 'users', name: 'Used by', width: 'minmax(54px, 1.5fr)', by: weights => usersOf(weights)[0] ?? '~', cell: users },
       { id: 'used', name: 'Last used', width: '80px', by: weights => weights.last_used_at, cell: lastUse },
       can('POST /v1/weights') && { id: 'tools', width: '130px', class: 'number', by: () => '', cell: weights => [
@@ -98,7 +98,7 @@ export function weightsList() {
         isReady(weights) && deployModel.button(weights, { kind: 'quiet', icon: undefined, 'aria-label': `Deploy ${weights.name}`, 'data-test': undefined })] },
     ].filter(Boolean),
     tools: install.button(),
-    none: empty('No weights are installed.', h('a', { href: '#/library' }, 'Browse the Library')),
+    none: empty('No weights are installed.', anchor('#/library', 'Browse the Library')),
   })];
 }
 
@@ -112,12 +112,12 @@ function verification({ check, node, phase }, weights) {
   return check.reason ? say('bad', `Cannot verify the files on \`${node}\`: ${check.reason.message}`) : say('good', `Verified ${plural(weights.file_count, 'file')} on \`${node}\`: all checksums match.`);
 }
 
-export const fileList = files => h('section', h('h3', plural(files.length, 'file')), small(['Path', 'Size'], files.slice(0, FILES_SHOWN).map(file => ({ key: file.path, cells: [h('span.wrap.mono', file.path), bytes(file.size_bytes)] })), { label: 'Files' }),
+export const fileList = files => h('section', h('h3', plural(files.length, 'file')), small(['Path', 'Size'], files.slice(0, FILES_SHOWN).map(file => ({ key: file.path, cells: [h('span.wrap.mono', file.path), bytes(file.size_bytes)] })), 'Files'),
   files.length > FILES_SHOWN && h('p.dim', `Showing the first ${FILES_SHOWN}.`));
 
 export const proposalView = proposal => proposal && h('section', { 'data-test': 'proposal' }, h('h3', 'Runtime'),
   note(proposal.fits && proposal.runtime !== 'custom' ? 'good' : 'warn', h('p', h('b', proposal.runtime), proposal.gpus ? ` with ${plural(proposal.gpus, 'GPU')}` : ' without a GPU'), h('p.dim', prose(proposal.reason))),
-  small(['Runtime', 'Compatible', 'Reason'], proposal.compatibility.map(entry => ({ key: entry.runtime, cells: [entry.runtime, state(entry.is_compatible ? { tone: 'good', word: 'Yes' } : { tone: 'idle', word: 'No' }), h('span.wrap', prose(entry.reason))] })), { label: 'Compatibility' }),
+  small(['Runtime', 'Compatible', 'Reason'], proposal.compatibility.map(entry => ({ key: entry.runtime, cells: [entry.runtime, state(entry.is_compatible ? { tone: 'good', word: 'Yes' } : { tone: 'idle', word: 'No' }), h('span.wrap', prose(entry.reason))] })), 'Compatibility'),
   h('details', h('summary', 'Proposed definition'), h('pre', proposal.definition)));
 
 let timer, ticks = 0;
@@ -139,9 +139,9 @@ export function weightsView(namespace, name) {
     tools: [isReady(weights) && deployModel.button(weights, { icon: 'play', 'data-test': 'deploy-weights' }), buttons([retry, verify], weights), remove.button(weights, isUsed ? { disabled: true, title: 'In use by an app' } : {})],
     body: h('div.pad', refused(found.error), weights.volumes.map(copy => [verification(copy, weights), !(copy.phase === 'failed' && copy.check?.damaged.length) && why(copy.reason, copy.phase === 'failed' ? 'bad' : 'warn')]),
       facts([['Model', h('code', weights.model)], ['Revision', `${weights.revision} (${weights.commit.slice(0, 8)})`], ['Hub', weights.endpoint], ['Size', bytes(weights.size_bytes)], ['Used by', users(weights)], ['Last used', lastUse(weights)],
-        ['Installed', when(weights.created_at), job && [' by job ', h('a', { href: jobLink(job) }, job.id)]]]),
-      h('section', h('h3', 'Copies'), small(['Volume', 'Node', 'State', 'Path'], weights.volumes.map(copy => ({ key: copy.volume, cells: [h('a', { href: volumeLink({ namespace, name: copy.volume }) }, copy.volume), copy.node,
-        [state(weightsState({ ...weights, volumes: [copy] })), copy.bytes_per_second > 0 && h('small', `${bytes(copy.bytes_per_second)}/s`)], h('span.wrap.mono', one('volume', `${namespace}/${copy.volume}`)?.path)] })), { label: 'Copies' })),
+        ['Installed', when(weights.created_at), job && [' by job ', anchor(jobLink(job), job.id)]]]),
+      h('section', h('h3', 'Copies'), small(['Volume', 'Node', 'State', 'Path'], weights.volumes.map(copy => ({ key: copy.volume, cells: [anchor(volumeLink({ namespace, name: copy.volume }), copy.volume), copy.node,
+        [state(weightsState({ ...weights, volumes: [copy] })), copy.bytes_per_second > 0 && h('small', `${bytes(copy.bytes_per_second)}/s`)], h('span.wrap.mono', one('volume', `${namespace}/${copy.volume}`)?.path)] })), 'Copies')),
       proposalView(weights.proposal), fileList(weights.files ?? [])),
   };
 }

@@ -7,10 +7,10 @@ import { h } from '../base/dom.js';
 import { known } from '../base/state.js';
 import { dot, plural, prose, when } from '../base/words.js';
 import { nodeLink } from '../cluster/usage.js';
-import { fixes, tabs } from '../widgets/parts.js';
+import { anchor, fixes, pageLink, tabs } from '../widgets/parts.js';
 
 export const isOpenAlert = alert => !alert.ended_at && !alert.acked_by && !alert.silenced_until;
-const pageOf = (view, { namespace, name }) => `#/${view}/${encodeURIComponent(namespace ?? 'default')}/${encodeURIComponent(name)}`;
+const pageOf = (view, { namespace, name }) => pageLink(view, namespace ?? 'default', name);
 /** Where what it is about can be looked at. */
 export const subject = alert => ({ volume: () => pageOf('volumes', alert), database: () => pageOf('databases', alert), app: () => appLink(alert), node: () => nodeLink(alert), job: () => jobLink({ namespace: alert.namespace, id: alert.name }), route: () => '#/routes', image: () => '#/scans' }[alert.kind]?.());
 
@@ -31,7 +31,7 @@ const silence = action({
   command: (values, alert) => ['alert', 'silence', alert.id, flags({ for: millisecondsText(values.silence_milliseconds) })],
 });
 
-const named = (object, name = object.name) => (subject(object) ? h('a', { href: subject(object) }, name) : h('b', name));
+const named = (object, name = object.name) => (subject(object) ? anchor(subject(object), name) : h('b', name));
 
 /** The message, with a link where it names its object. */
 function told(alert) {

@@ -4,11 +4,11 @@ import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { need, renew } from '../base/state.js';
 import { prose } from '../base/words.js';
-import { button, empty, refused, waiting } from '../widgets/parts.js';
+import { anchor, button, empty, refused, waiting } from '../widgets/parts.js';
 import { overviewTabs, subject } from './alerts.js';
 import { findingCard } from './timeline.js';
 
-const link = ({ kind, namespace, name }) => name && h('p.dim', h('a', { href: subject({ kind, namespace, name }) }, `${kind} ${name}`), namespace && namespace !== 'default' && ` in namespace ${namespace}`);
+const link = ({ kind, namespace, name }) => name && h('p.dim', anchor(subject({ kind, namespace, name }), `${kind} ${name}`), namespace && namespace !== 'default' && ` in namespace ${namespace}`);
 
 export function checkupPage() {
   const found = need('findings', () => get('/v1/findings')), findings = found.value?.findings.filter(finding => finding.severity !== 'note');

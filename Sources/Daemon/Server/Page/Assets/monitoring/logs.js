@@ -66,6 +66,13 @@ const clock = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-dig
 
 const nameOf = (line, isOfAll) => (!line.app ? line.task.slice(0, 8) : `${isOfAll ? `${line.app}${line.service === line.app ? '.' : '/'}` : ''}${line.service === line.app ? '' : `${line.service}.`}${line.replica ?? line.task.slice(0, 6)}`);
 
+function addText(parent, text, style, tag = 'span') {
+  const part = document.createElement(tag);
+  if (style) part.className = style;
+  part.textContent = plain(text);
+  parent.append(part);
+}
+
 /** One open log; lives as long as it is shown. */
 class Log {
   constructor(source) {
@@ -189,31 +196,19 @@ class Log {
 
   row(line, needle) {
     const row = document.createElement('p');
-    const add = (text, style, tag = 'span') => {
-      const part = document.createElement(tag);
-      if (style) part.className = style;
-      part.textContent = plain(text);
-      row.append(part);
-    };
     if (line.notice) {
       row.className = 'notice';
-      add(line.notice);
+      addText(row, line.notice);
       return row;
     }
     if (line.stream === 'stderr') row.className = 'err';
-    add(clock.format(new Date(line.at)), 'at');
-    add(nameOf(line, this.source.isOfAll), 'from');
+    addText(row, clock.format(new Date(line.at)), 'at');
+    addText(row, nameOf(line, this.source.isOfAll), 'from');
     const text = document.createElement('span');
     text.className = 'text';
     for (const [piece, style] of coloured(line.text)) {
       let rest = piece;
-      const push = (value, tag) => {
-        if (!value) return;
-        const part = document.createElement(tag);
-        if (style) part.className = style;
-        part.textContent = plain(value);
-        text.append(part);
-      };
+      const push = (value, tag) => value && addText(text, value, style, tag);
       for (let at; needle && (at = rest.toLowerCase().indexOf(needle)) >= 0; rest = rest.slice(at + needle.length)) {
         push(rest.slice(0, at), 'span');
         push(rest.slice(at, at + needle.length), 'mark');

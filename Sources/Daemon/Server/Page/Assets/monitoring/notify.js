@@ -3,9 +3,9 @@
 import { action, flags } from '../actions/action.js';
 import { h } from '../base/dom.js';
 import { can } from '../base/state.js';
-import { state, when } from '../base/words.js';
+import { state } from '../base/words.js';
 import { empty } from '../widgets/parts.js';
-import { live, loaded, section } from '../widgets/views.js';
+import { CREATED_COLUMN, live, loaded, NAME_COLUMN, section } from '../widgets/views.js';
 import { alertItems, overviewTabs } from './alerts.js';
 
 const kinds = { webhook: 'JSON webhook', slack: 'Slack webhook', mail: 'Email' };
@@ -46,7 +46,7 @@ const turnRule = action({
 
 const targets = () => section({
   title: 'Notification targets', path: '/v1/notify', actions: [addTarget], rowActions: [testTarget, deleteTarget], none: 'No notification targets. Alerts are shown only here and in the CLI.',
-  columns: [['Name', target => h('b', target.name)], ['Format', target => kinds[target.kind]], ['Events', target => (target.events ?? ['alerts']).join(', ')], ['Host', target => h('code', target.host)], ['Created', target => when(target.created_at)]],
+  columns: [NAME_COLUMN, ['Format', target => kinds[target.kind]], ['Events', target => (target.events ?? ['alerts']).join(', ')], ['Host', target => h('code', target.host)], CREATED_COLUMN],
 });
 
 const rules = () => section({

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // How everything is, in one sentence and at one look.
-import { appLink } from '../apps/apps.js';
+import { appAnchor, appLink, newApp } from '../apps/apps.js';
 import { isBuilder, jobLink } from '../apps/jobs.js';
 import { h } from '../base/dom.js';
 import { all, can, isRead, keyOf, known, one, tasks } from '../base/state.js';
-import { ago, appState, count, dot, needsLook, nodeState, plural, prose, span, taskState } from '../base/words.js';
+import { ago, appState, count, dot, needsLook, nodeState, plainDot, plural, prose, span, taskState } from '../base/words.js';
 import { load, nodeLink } from '../cluster/usage.js';
 import { backupState, isData, readRisks } from '../data/risks.js';
 import { modelLink, served } from '../models/inventory.js';
 import { hubCache } from '../models/library.js';
 import { modelState } from '../models/models.js';
-import { button, note, waiting, why } from '../widgets/parts.js';
+import { anchor, note, waiting, why } from '../widgets/parts.js';
 import { alertItems, causes, isOpenAlert, overviewTabs, subject } from './alerts.js';
 import { allLogs } from './logs.js';
 import { timeline } from './timeline.js';
@@ -39,17 +39,17 @@ function sentence() {
   const removed = !known.cluster?.leader && known.status?.removed;
   if (removed) return ['bad', 'This node was removed from the cluster. Open the web UI of another node.'];
   if (known.cluster && known.cluster.leader === null) return ['bad', 'The cluster has no leader. Apps keep running, but changes are rejected until a majority of the voters is back.'];
-  if (down.length) return ['bad', [names(down.map(node => h('a', { href: nodeLink(node) }, node.name))), down.length === 1 ? ' is down.' : ' are down.', bad.length > 0 && ` ${plural(bad.length, 'app needs', 'apps need')} attention.`]];
-  if (bad.length) return [bad.some(app => appState(app).tone === 'bad') ? 'bad' : 'warn', [names(bad.map(app => h('a', { href: appLink(app) }, app.name))), bad.length === 1 ? ' needs attention' : ' need attention', apps.length > bad.length * 2 ? '; the other apps are healthy.' : '.']];
+  if (down.length) return ['bad', [names(down.map(node => anchor(nodeLink(node), node.name))), down.length === 1 ? ' is down.' : ' are down.', bad.length > 0 && ` ${plural(bad.length, 'app needs', 'apps need')} attention.`]];
+  if (bad.length) return [bad.some(app => appState(app).tone === 'bad') ? 'bad' : 'warn', [names(bad.map(appAnchor)), bad.length === 1 ? ' needs attention' : ' need attention', apps.length > bad.length * 2 ? '; the other apps are healthy.' : '.']];
   if (!apps.length) return ['good', `${nodes.length === 1 ? 'This node is' : `${count(nodes.length)} nodes are`} ready. No apps are deployed yet.`];
   const open = causes(known.alerts ?? []).filter(isOpenAlert);
-  if (open.length) return ['warn', [names(open.map(alert => (subject(alert) ? h('a', { href: subject(alert) }, alert.name) : alert.name))), open.length === 1 ? ' needs attention' : ' need attention', '; all apps are healthy.']];
-  if (unprotected().length) return ['warn', ['All apps are healthy, but ', h('a', { href: '#/risks' }, withoutBackup(unprotected())), '.']];
+  if (open.length) return ['warn', [names(open.map(alert => (subject(alert) ? anchor(subject(alert), alert.name) : alert.name))), open.length === 1 ? ' needs attention' : ' need attention', '; all apps are healthy.']];
+  if (unprotected().length) return ['warn', ['All apps are healthy, but ', anchor('#/risks', withoutBackup(unprotected())), '.']];
   const busy = apps.filter(app => appState(app).tone === 'busy');
-  return ['good', ['Everything is healthy', busy.length > 0 && [': ', names(busy.map(app => h('a', { href: appLink(app) }, app.name))), busy.length === 1 ? ' is' : ' are', ' being updated'], '.']];
+  return ['good', ['Everything is healthy', busy.length > 0 && [': ', names(busy.map(appAnchor)), busy.length === 1 ? ' is' : ' are', ' being updated'], '.']];
 }
 
-const tile = (href, name, value, text, tone) => h('a.tile', { key: name, href, 'data-test': `tile-${name.toLowerCase().replace(' ', '-')}` }, h('span', name), typeof value === 'number' ? h('b', count(value)) : h('b.word', { title: value }, value), h('small', tone && h('i.dot', { class: tone, 'aria-hidden': 'true' }), text));
+const tile = (href, name, value, text, tone) => h('a.tile', { key: name, href, 'data-test': `tile-${name.toLowerCase().replace(' ', '-')}` }, h('span', name), typeof value === 'number' ? h('b', count(value)) : h('b.word', { title: value }, value), h('small', tone && plainDot(tone), text));
 
 function modelTiles() {
   const models = served().value?.items ?? [], active = models.filter(model => model.state !== 'inactive');
@@ -93,12 +93,12 @@ function map() {
     const here = tasks().on.get(node.name) ?? [], state = nodeState(node), use = load(node);
     const ill = here.length > SHOWN ? here.filter(task => taskState(task).tone !== 'good') : [];
     const shown = here.length > SHOWN ? [...ill, ...here.filter(task => taskState(task).tone === 'good')].slice(0, SHOWN) : here;
-    return h('article', { key: node.name, class: state.tone }, h('header', dot(state.tone), h('a', { href: nodeLink(node) }, node.name), state.tone !== 'good' && h('small', state.word), node.leader && nodes.length > 1 && h('span.tag', 'leader')),
+    return h('article', { key: node.name, class: state.tone }, h('header', dot(state.tone), anchor(nodeLink(node), node.name), state.tone !== 'good' && h('small', state.word), node.leader && nodes.length > 1 && h('span.tag', 'leader')),
       h('div.loads', h('span', 'CPU'), use.cpu, h('span', 'Memory'), use.memory),
       h('div.cells', { 'aria-hidden': 'true' }, shown.map((task, at) => h('a', { key: task.id, href: ownerLink(task), tabindex: '-1',
         class: `${taskState(task).tone}${at && shown.length < 60 && shown[at - 1].app !== task.app ? ' next' : ''}`, title: `${task.app}${task.service === task.app ? '' : `/${task.service}`}.${task.replica ?? ''}: ${taskState(task).word}` }))),
       h('small.dim', here.length ? plural(here.length, 'replica') : 'No replicas', here.length > SHOWN && `, ${SHOWN} shown`));
-  })), nodes.length > 60 && h('a', { href: '#/nodes' }, `All ${nodes.length} nodes`));
+  })), nodes.length > 60 && anchor('#/nodes', `All ${nodes.length} nodes`));
 }
 
 function lately() {
@@ -109,8 +109,7 @@ function lately() {
 const codeNote = () => why(all('app').length > 0 && readRisks().value?.warnings?.find(warning => warning.code === 'recovery_code_unconfirmed'));
 
 const welcome = () => can('PUT /v1/apps/{name}') && h('section.welcome', h('h2', 'Deploy your first app'),
-  h('p.dim', 'Start from a git repository, a Compose file, an image or a template.'),
-  button('New app', { kind: 'primary', icon: 'plus', 'data-test': 'first-app', onclick: () => { location.hash = '#/new'; } }));
+  h('p.dim', 'Start from a git repository, a Compose file, an image or a template.'), newApp('first-app'));
 
 export const logPage = () => [overviewTabs('logs'), h('h1.unseen', 'Logs'), allLogs()];
 
@@ -119,5 +118,5 @@ export function overview() {
   const [tone, text] = sentence();
   return [overviewTabs('overview'), h('div.page.overview', h('h1.health', { 'data-test': 'health' }, dot(tone), h('span', text)), all('app').length === 0 && welcome(), alerts(), tiles(), codeNote(),
     h('div.two', map(), lately()),
-    known.status?.obstacles?.length > 0 && known.status.obstacles.map(reason => note('warn', h('p', prose(reason.message)), reason.hint && h('p.dim', prose(reason.hint)))))];
+    known.status?.obstacles?.map(reason => note('warn', h('p', prose(reason.message)), reason.hint && h('p.dim', prose(reason.hint)))))];
 }

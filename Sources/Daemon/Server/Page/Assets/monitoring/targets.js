@@ -2,8 +2,8 @@
 // The targets to which the cluster forwards logs and traces.
 import { action, flags } from '../actions/action.js';
 import { h } from '../base/dom.js';
-import { count, when } from '../base/words.js';
-import { section } from '../widgets/views.js';
+import { count } from '../base/words.js';
+import { CREATED_COLUMN, NAME_COLUMN, section } from '../widgets/views.js';
 
 const linesOf = text => text?.split('\n').map(line => line.trim()).filter(Boolean);
 const isLogs = values => values.content === 'logs';
@@ -41,6 +41,6 @@ const how = target => {
 /** A part of the settings. */
 export const logTargets = () => section({
   label: 'Log targets', text: 'Forward container logs to syslog, Loki or OTLP.', test: 'log-targets', path: '/v1/log-targets', actions: [add], rowActions: [test, remove], none: 'No log targets. Logs are stored only on the nodes.',
-  columns: [['Name', target => h('b', target.name)], ['Destination', target => h('code', `${target.kind}://${target.host}`)],
-    ['Sources', target => [...target.audit ? ['audit log'] : [], ...target.namespaces, ...target.apps].join(', ') || 'all apps'], ['Status', how], ['Created', target => when(target.created_at)]],
+  columns: [NAME_COLUMN, ['Destination', target => h('code', `${target.kind}://${target.host}`)],
+    ['Sources', target => [...target.audit ? ['audit log'] : [], ...target.namespaces, ...target.apps].join(', ') || 'all apps'], ['Status', how], CREATED_COLUMN],
 });

@@ -3,7 +3,7 @@
 import { appLink } from '../apps/apps.js';
 import { h } from '../base/dom.js';
 import { deed, deedTone, dot, plural, prose, sessions, when } from '../base/words.js';
-import { copyable, fixes, note } from '../widgets/parts.js';
+import { anchor, copyable, fixes, note, pageLink } from '../widgets/parts.js';
 import { bare } from './logs.js';
 
 /** A task that is named by its id, not as `web.2`. */
@@ -12,8 +12,8 @@ const lacksApp = ({ kind, name, app }) => kind === 'task' && app && name && !nam
 /** Who did what, newest first. */
 export const timeline = (entries, isOfOne) => h('ol.timeline', { 'data-test': 'timeline' }, entries.map(entry => h('li', { key: `${entry.index}/${entry.kind}/${entry.name}/${entry.what}/${entry.actor}` },
   dot(deedTone(entry)), h('div', h('p',
-    isOfOne && entry.kind === 'app' ? null : entry.app && entry.kind === 'app' ? h('a', { href: appLink({ name: entry.app, namespace: entry.namespace }) }, entry.name)
-      : entry.kind === 'node' ? h('a', { href: `#/nodes/${encodeURIComponent(entry.name)}` }, entry.name)
+    isOfOne && entry.kind === 'app' ? null : entry.app && entry.kind === 'app' ? anchor(appLink({ name: entry.app, namespace: entry.namespace }), entry.name)
+      : entry.kind === 'node' ? anchor(pageLink('nodes', entry.name), entry.name)
         : [entry.name && !sessions[entry.kind] && h('span.dim', `${entry.kind.replaceAll('_', ' ')} `), h('b', entry.name || (entry.kind === 'snapshot' ? 'The cluster\'s backup' : entry.kind.replaceAll('_', ' '))), !isOfOne && lacksApp(entry) && h('span.dim', ` of ${entry.app}`)],
     ` ${deed(entry)}`, entry.times > 1 && ` ${entry.times} times`, entry.actor && entry.actor !== 'database-operator' && h('span.dim', ` by ${entry.actor.replace(/^(git [0-9a-f]{7})[0-9a-f]+/, '$1')}`)),
   entry.detail && h('p.dim', prose(entry.detail))), when(entry.at))));

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // What can be reached from outside, and what of it should not be: as `hivemind network exposure` says it.
-import { appLink, portURL } from '../apps/apps.js';
+import { appAnchor, portURL } from '../apps/apps.js';
 import { h } from '../base/dom.js';
 import { all, keyOf } from '../base/state.js';
-import { count, prose } from '../base/words.js';
-import { note, small } from '../widgets/parts.js';
+import { count, findService, prose } from '../base/words.js';
+import { anchor, note, small } from '../widgets/parts.js';
 import { matrix } from './policies.js';
 
 const SHOWN = 200, WARNED = 20;
@@ -18,7 +18,7 @@ const isLocal = port => /^(127\.|::1$)/.test(port.host_address ?? '');
 const isEverybody = clients => !clients || clients.some(client => client.startsWith('0.0.0.0/0') || client.startsWith('::/0'));
 
 function portWarning({ app, port, clients }) {
-  const program = byPort[port.container_port] ?? programOf(app.services.find(service => service.name === port.service));
+  const program = byPort[port.container_port] ?? programOf(findService(app, port.service));
   return program && port.host_port && app.status !== 'stopped' && !isLocal(port) && isEverybody(clients) && `${program} is publicly reachable. To restrict it, publish \`127.0.0.1:${port.host_port}:${port.container_port}\`.`;
 }
 
@@ -36,15 +36,15 @@ export function exposure() {
   const hosts = all('app').filter(app => app.status !== 'stopped').flatMap(app => app.services.filter(service => service.spec.options?.network === 'host').map(service => ({ app, service })));
   // Not before the rules are known, which may keep everybody out.
   const warnings = [...(rules.value || rules.error ? ports : []).map(one => [one.app, portWarning(one)]), ...hosts.map(one => [one.app, hostWarning(one)])].filter(([, text]) => text);
-  const link = app => h('a', { href: appLink(app) }, app.name), total = ports.length + hosts.length;
+  const total = ports.length + hosts.length;
   return h('section', { 'data-test': 'exposure' }, h('h2', 'Published ports'),
-    warnings.slice(0, WARNED).map(([app, text]) => note('warn', h('p', link(app), ': ', prose(text)))), warnings.length > WARNED && h('p.dim', prose(`Run \`hivemind network exposure\` to see all ${count(warnings.length)} warnings.`)),
+    warnings.slice(0, WARNED).map(([app, text]) => note('warn', h('p', appAnchor(app), ': ', prose(text)))), warnings.length > WARNED && h('p.dim', prose(`Run \`hivemind network exposure\` to see all ${count(warnings.length)} warnings.`)),
     h('p.dim', total ? 'Domains are listed under Routes.' : 'No app publishes a port.'),
     total > 0 && small(['Port', 'App', 'Container port', 'Published on', 'Reachable by', ''], [
-      ...hosts.slice(0, SHOWN).map(({ app, service }) => ({ key: `${keyOf(app)}/${service.name}`, cells: ['host network', link(app), service.name, 'nodes with a replica', 'any client that can reach its node', ''] })),
+      ...hosts.slice(0, SHOWN).map(({ app, service }) => ({ key: `${keyOf(app)}/${service.name}`, cells: ['host network', appAnchor(app), service.name, 'nodes with a replica', 'any client that can reach its node', ''] })),
       ...ports.slice(0, Math.max(0, SHOWN - hosts.length)).map(({ app, port, clients }) => ({ key: `${keyOf(app)}/${port.host_port}/${port.container_port}/${port.protocol}`, cells: [
-        h('b', port.host_port ?? 'pending'), link(app), `${port.service === app.name ? '' : `${port.service}:`}${port.container_port}/${port.protocol}`,
+        h('b', port.host_port ?? 'pending'), appAnchor(app), `${port.service === app.name ? '' : `${port.service}:`}${port.container_port}/${port.protocol}`,
         port.host_address ? h('code', port.host_address) : port.mode === 'host' ? 'nodes with a replica' : 'every node', reach({ app, port, clients }),
-        portURL(app, port) ? h('a', { href: portURL(app, port), target: '_blank', rel: 'noopener noreferrer' }, 'Open') : ''] }))], { label: 'Published ports' }),
-    total > SHOWN && h('p.dim', `Showing ${SHOWN} of ${total}. To find the others, filter the list of `, h('a', { href: '#/apps' }, 'apps'), '.'));
+        portURL(app, port) ? h('a', { href: portURL(app, port), target: '_blank', rel: 'noopener noreferrer' }, 'Open') : ''] }))], 'Published ports'),
+    total > SHOWN && h('p.dim', `Showing ${SHOWN} of ${total}. To find the others, filter the list of `, anchor('#/apps', 'apps'), '.'));
 }

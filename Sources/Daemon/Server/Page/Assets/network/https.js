@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster domain, where the certificates of domains come from, and which proxies in front of the cluster are trusted.
-import { action, flags, millisecondsText, then } from '../actions/action.js';
+import { action, fileTextField, flags, millisecondsText, then } from '../actions/action.js';
 import { ownHints } from '../apps/spec.js';
 import { h } from '../base/dom.js';
 import { can, known } from '../base/state.js';
 import { state, when } from '../base/words.js';
-import { button, facts, link, save, small, why } from '../widgets/parts.js';
+import { anchor, button, facts, headerBar, link, save, small, why } from '../widgets/parts.js';
 import { buttons, live, loaded, section } from '../widgets/views.js';
 import { certificate, issuers, networkTabs, read, routeLink } from './routes.js';
 
@@ -27,7 +27,7 @@ export const setAuthority = action({
     provider: { label: 'Certificate authority', value: 'letsencrypt', options: providers.map(([id, label]) => [id, label]) },
     email: { label: 'Contact email', placeholder: 'ops@example.com' },
     directory: { label: 'Directory URL', mono: true, placeholder: 'https://acme.example.com/directory', when: isCustom },
-    authority: { label: 'CA certificate of the server (PEM)', widget: 'area', rows: 3, upload: true, when: isCustom, hint: 'Only for a private server. It then issues the certificates of all domains.' },
+    authority: { label: 'CA certificate of the server (PEM)', ...fileTextField, when: isCustom, hint: 'Only for a private server. It then issues the certificates of all domains.' },
     eab_key_id: { label: 'External account binding: key ID', advanced: true, when: isCustom },
     eab_secret: { label: 'Secret with its HMAC key', pick: 'secret', required: true, advanced: true, when: values => values.eab_key_id },
     dns_hook: { label: 'DNS webhook', mono: true, advanced: true, placeholder: 'https://dns.example.com/acme', hint: 'Validates domains with DNS records instead of port 80, which also works for wildcards.' },
@@ -69,7 +69,7 @@ const setDomain = action({
 });
 
 const domainFacts = cluster => [facts([['Domain', cluster.domain ?? 'None'], cluster.domain && ['Web UI', cluster.ui_url ? link(cluster.ui_url, new URL(cluster.ui_url).host) : 'Not served at the domain']]), why(cluster.ui_warning),
-  cluster.dns_records?.length > 0 && small(['DNS record to add', 'Type', 'Value'], cluster.dns_records.map(({ name, type, value }) => ({ key: `${name} ${value}`, cells: [h('code', name), type, h('code', value)] })), { label: 'DNS records' })];
+  cluster.dns_records?.length > 0 && small(['DNS record to add', 'Type', 'Value'], cluster.dns_records.map(({ name, type, value }) => ({ key: `${name} ${value}`, cells: [h('code', name), type, h('code', value)] })), 'DNS records')];
 
 const ranges = (label, hint) => ({ label, hint, add: 'Add address range', item: { placeholder: '10.0.5.0/24', mono: true } });
 
@@ -91,7 +91,7 @@ const clearFronts = action({
 const part = (title, text, path, actions, view) => {
   if (!can(`GET ${path}`)) return null;
   const found = live(path);
-  return h('section', { 'data-test': path.split('/').at(-1) }, h('header.split', h('div', h('h2', title), h('p.dim', text)), h('div.tools', found.value && buttons(actions, found.value))), loaded(found, view));
+  return h('section', { 'data-test': path.split('/').at(-1) }, headerBar(h('div', h('h2', title), h('p.dim', text)), found.value && buttons(actions, found.value)), loaded(found, view));
 };
 
 const authorityFacts = ({ acme, local_authority: own }) => facts([
@@ -105,7 +105,7 @@ export function httpsPage() {
     part('Cluster domain', 'With a domain, a route can name just a host: shop means shop.DOMAIN.', '/v1/cluster', [setDomain], domainFacts),
     part('Automatic certificates', 'Without an ACME server, the cluster\'s own CA issues the certificates, and browsers warn.', AUTHORITY, [stopAuthority, setAuthority], authorityFacts),
     section({ title: 'Certificates', text: 'To use your own certificate, edit the domain\'s route.', items: read().value && [...domains.values()], key: route => route.domain, none: 'No route uses HTTPS.', columns: [
-      ['Domain', route => h('a', { href: routeLink(route) }, route.domain)], ['State', route => state(certificate(route))], ['Expires', route => when(route.certificate_ends_at)], ['Issued by', route => issuers[route.certificate_source]]] }),
+      ['Domain', route => anchor(routeLink(route), route.domain)], ['State', route => state(certificate(route))], ['Expires', route => when(route.certificate_ends_at)], ['Issued by', route => issuers[route.certificate_source]]] }),
     part('Trusted proxies', 'A load balancer in front of the nodes may report the real client\'s address.', FRONTS, [clearFronts, setFronts],
       fronts => facts([['X-Forwarded-For from', fronts.trusted_ips?.join(', ') ?? 'None'], ['PROXY protocol from', fronts.proxy_protocol?.join(', ') ?? 'None']])))];
 }

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // Network policies, and the connections that they allow.
-import { action, flags, inNamespace } from '../actions/action.js';
+import { action, flags, inNamespace, inOwnNamespace } from '../actions/action.js';
 import { appLink } from '../apps/apps.js';
 import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { all, known, need } from '../base/state.js';
 import { count, prose } from '../base/words.js';
-import { refused, small, waiting } from '../widgets/parts.js';
+import { anchor, headerBar, loadState, namespaceTag, refused, small } from '../widgets/parts.js';
 import { buttons, live, section } from '../widgets/views.js';
 
 const SHOWN = 200, COMMAND = ['network', 'policy'];
 const renew = ['policies', '/v1/network-policies', '/v1/egress-policies'];
 const words = (text = '') => text.split(/[\s,]+/).filter(Boolean);
-const creating = { icon: 'plus', submit: 'Create', creates: true, renew, values: () => ({ namespace: known.me.namespace ?? 'default' }) };
+const creating = { icon: 'plus', submit: 'Create', creates: true, renew, values: inOwnNamespace };
 const naming = { name: { label: 'Name', placeholder: 'db-for-web', short: true }, namespace: { label: 'Namespace', pick: 'namespace', short: true, when: () => !known.me.namespace } };
 
 const addIngress = action({
@@ -50,7 +50,7 @@ const list = (items, say = item => item) => (!items ? h('span.dim', 'all') : ite
 
 export const matrix = () => need('policies/matrix', () => get('/v1/network-matrix'), { stamp: all('app').length, every: 15_000 });
 
-const name = policy => [h('b', policy.name), policy.namespace !== 'default' && h('small', policy.namespace)];
+const name = policy => [h('b', policy.name), namespaceTag(policy)];
 const allowed = (policy, peers) => [peers.join(', ') || 'none', policy.absent?.length > 0 && h('small', `Not found: ${policy.absent.join(', ')}`)];
 
 function rules(path, label, columns) {
@@ -62,11 +62,11 @@ function rules(path, label, columns) {
 export function policies() {
   const found = matrix(), { closed_namespaces: closed = [], open_namespaces: open = [], egress_closed_namespaces: confined = [], items = [] } = found.value ?? {};
   const spaces = [...new Set([...closed, ...confined, ...items.map(item => item.namespace)])].sort().map(namespace => ({ namespace, isClosed: closed.includes(namespace) }));
-  return h('section', { 'data-test': 'policies' }, h('header.split', h('h2', 'Network policies'), h('div.tools', buttons([addIngress, addEgress]))), refused(found.error), !found.value && !found.error && waiting(),
+  return h('section', { 'data-test': 'policies' }, headerBar(h('h2', 'Network policies'), buttons([addIngress, addEgress])), loadState(found),
     rules('/v1/network-policies', 'Ingress policies', [['Target', policy => h('code', policy.to)], ['Allowed sources', policy => [policy.exception && 'also ', allowed(policy, policy.from)]]]),
     rules('/v1/egress-policies', 'Egress policies', [['Source', policy => h('code', policy.from)], ['Allowed destinations', policy => allowed(policy, policy.to)]]),
     items.length > 0 && h('h3', 'Effect'), items.length > 0 && small(['Service', 'Allowed services', 'External clients', 'Restricted by'], items.slice(0, SHOWN).map(item => ({ key: `${item.namespace}/${item.app}/${item.service}`, cells: [
-      h('a', { href: appLink({ name: item.app, namespace: item.namespace }) }, caller(item)), list(item.callers, caller), list(item.clients), [prose(item.refused_by.join('; ')), item.limited_by && h('small', `Can connect to ${[...item.calls.map(caller), ...item.reaches].join(', ') || 'nothing'}; restricted by `, prose(item.limited_by.join('; ')))]] })), { label: 'Network policies' }),
+      anchor(appLink({ name: item.app, namespace: item.namespace }), caller(item)), list(item.callers, caller), list(item.clients), [prose(item.refused_by.join('; ')), item.limited_by && h('small', `Can connect to ${[...item.calls.map(caller), ...item.reaches].join(', ') || 'nothing'}; restricted by `, prose(item.limited_by.join('; ')))]] })), 'Network policies'),
     items.length > SHOWN && h('p.dim', `Showing the first ${SHOWN} of ${count(items.length)} services.`),
     spaces.length > 0 && section({ title: 'Defaults', heading: 'h3', items: spaces, key: space => space.namespace, rowActions: [setDefault],
       columns: [['Namespace', space => h('b', space.namespace)], ['Incoming by default', space => (space.isClosed ? 'deny' : open.includes(space.namespace) ? 'allow' : 'private')], ['Outgoing by default', space => (confined.includes(space.namespace) ? 'deny' : 'allow')]] }));

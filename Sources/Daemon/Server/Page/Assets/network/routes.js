@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 // The routes from domains to apps, with their certificates.
-import { action, flags, inNamespace, millisecondsText, raw, sizeText, then } from '../actions/action.js';
-import { appLink } from '../apps/apps.js';
+import { action, addition, fileTextField, flags, inChosenNamespace, inNamespace, millisecondsText, raw, sizeText, then } from '../actions/action.js';
+import { appAnchor, appLink } from '../apps/apps.js';
 import { ownHints } from '../apps/spec.js';
 import { namespaceOf } from '../apps/update.js';
 import { at, get } from '../base/api.js';
 import { h, icon } from '../base/dom.js';
 import { all, can, known, need } from '../base/state.js';
-import { bytes, dot, plural, prose, span, state, when } from '../base/words.js';
-import { link, namespaceField, read as readFiles } from '../data/secrets.js';
+import { bytes, capitalised, dot, plural, prose, span, state, when } from '../base/words.js';
+import { namespaceField, read as readFiles } from '../data/secrets.js';
 import { logView } from '../monitoring/logs.js';
-import { attempt, button, empty, facts, note, refused, small, tabs, waiting, why } from '../widgets/parts.js';
-import { table } from '../widgets/table.js';
+import { anchor, attempt, button, empty, facts, ICON_ONLY, note, objectLink, pageLink, refused, small, tabs, waiting, why } from '../widgets/parts.js';
+import { linkColumn, table, tableItems } from '../widgets/table.js';
 import { buttons } from '../widgets/views.js';
 
 export const networkTabs = here => tabs([['network', 'Network', '#/network'], ['routes', 'Routes', '#/routes'], ['https', 'HTTPS and proxies', '#/https']], here, 'Network and routes');
 
 export const nameOf = route => (route.path === '/' ? route.domain : route.domain + route.path) + (route.match ? `#${route.match}` : '');
-export const routeLink = route => `#/routes/${encodeURIComponent(route.namespace)}/${encodeURIComponent(nameOf(route))}`;
+export const routeLink = route => pageLink('routes', route.namespace, nameOf(route));
 
 /** The address that a typed one stands for: a single label gets the cluster domain. */
 export const fullName = text => (known.cluster?.domain ? text.replace(/^(?!localhost(\/|$))[\w-]+(?=\/|$)/i, `$&.${known.cluster.domain}`) : text);
@@ -82,7 +82,7 @@ const SETTINGS = ['app', 'service', 'port', 'weight', 'https', 'certificate', 'r
 
 const servicesOf = (values, subject) => all('app').find(app => app.name === values.app && app.namespace === namespaceOf(values, subject))?.services.map(service => service.name) ?? [];
 const withNew = (options, label) => () => [...options, ...can(PUT_SECRET) ? [['new', label]] : []];
-const pem = (label, more) => ({ label, widget: 'area', rows: 3, upload: true, required: true, errorOf: 'certificate', when: values => values.tls === 'new', ...more });
+const pem = (label, more) => ({ label, ...fileTextField, required: true, errorOf: 'certificate', when: values => values.tls === 'new', ...more });
 const advanced = fields => Object.fromEntries(Object.entries(fields).map(([key, field]) => [key, { ...field, advanced: true }]));
 
 const settingFields = ownHints({
@@ -175,7 +175,7 @@ const routeForm = {
     return `Saved the route \`${nameOf(route)}\`.`;
   },
   command(values, subject) {
-    const secrets = newSecrets(values, subject), place = inNamespace({ namespace: values.namespace ?? subject?.namespace });
+    const secrets = newSecrets(values, subject), place = inChosenNamespace(values, subject);
     return [secrets.map(({ name, input }) => ['secret', 'set', name, place, input, then]),
       'route', 'create', addressOf(values, subject), subject?.domain && '--reset', routeFlags(specOf(values, secrets)), place];
   },
@@ -186,7 +186,7 @@ const exampleRoute = { domain: 'shop.example.com', path: '/', namespace: 'defaul
 
 /** The subject, if any, has the `namespace` and the `app`. */
 export const addRoute = action({
-  ...routeForm, label: 'Add a route', submit: 'Add', icon: 'plus', kind: 'primary', test: 'add-route', creates: true, values: subject => ({ app: subject?.app }),
+  ...routeForm, label: 'Add a route', submit: 'Add', ...addition, test: 'add-route', creates: true, values: subject => ({ app: subject?.app }),
   fields: subject => ({
     name: { label: 'Domain', mono: true, placeholder: 'shop.example.com', test: 'domain', hint: `Optionally with a path: \`shop.example.com/api\`. Its DNS record must point to a node.${shortNameHint()}` },
     namespace: namespaceField(subject), ...settingFields,
@@ -218,19 +218,19 @@ export function appRoutes(app) {
   const adding = addRoute.button({ namespace: app.namespace, app: app.name }, { label: 'Add a domain', kind: 'quiet' });
   return (mine.length > 0 || adding) && h('section', { key: 'routes', 'data-test': 'app-routes' }, h('header.split', h('h3', 'Domains'), adding),
     mine.length ? small(['Domain', 'State', 'Certificate', ''], mine.map(route => ({ key: idOf(route),
-      cells: [h('a', { href: routeLink(route) }, nameOf(route)), state(routeState(route)), state(certificate(route)), h('span.tools', visit(route))] })), { label: 'Domains' }) : h('p.dim', 'The app has no domain.'));
+      cells: [anchor(routeLink(route), nameOf(route)), state(routeState(route)), state(certificate(route)), h('span.tools', visit(route))] })), 'Domains') : h('p.dim', 'The app has no domain.'));
 }
 
 export function routeList() {
   const found = read();
   return [networkTabs('routes'), refused(found.error), table({
-    id: 'routes', label: 'Routes', items: found.value?.items ?? none, isRead: Boolean(found.value || found.error), keyOf: idOf, href: routeLink,
+    id: 'routes', label: 'Routes', ...tableItems(found), keyOf: idOf, href: routeLink,
     words: route => [nameOf(route), route.namespace, route.app, route.state],
-    chips: [{ id: '', name: 'All' }, { id: 'look', name: 'Needs attention', fits: route => routeState(route).tone !== 'good' || ['warn', 'bad'].includes(certificate(route).tone) }],
+    chips: [{ id: 'look', name: 'Needs attention', fits: route => routeState(route).tone !== 'good' || ['warn', 'bad'].includes(certificate(route).tone) }],
     columns: [
-      { id: 'name', name: 'Domain', width: 'minmax(160px, 2fr)', narrow: 'minmax(0, 1fr)', by: nameOf, cell: route => [h('a', { href: routeLink(route) }, nameOf(route)), route.namespace !== 'default' && h('small', route.namespace)] },
+      linkColumn(routeLink, { name: 'Domain', width: 'minmax(160px, 2fr)', by: nameOf }),
       { id: 'state', name: 'State', width: '130px', narrow: '116px', by: route => ['bad', 'warn', 'busy', 'good'].indexOf(routeState(route).tone), cell: route => state(routeState(route)) },
-      { id: 'app', name: 'App', width: 'minmax(100px, 1fr)', by: route => route.app, cell: route => h('a', { href: appLink({ name: route.app, namespace: route.namespace }) }, route.app) },
+      { id: 'app', name: 'App', width: 'minmax(100px, 1fr)', by: route => route.app, cell: route => appAnchor({ name: route.app, namespace: route.namespace }) },
       { id: 'certificate', name: 'Certificate', width: '120px', by: route => route.certificate_ends_at ?? '~', cell: route => state(certificate(route)) },
       { id: 'ends', name: 'Expires', width: '110px', by: route => route.certificate_ends_at ?? '~', cell: route => when(route.certificate_ends_at) },
     ],
@@ -249,20 +249,20 @@ const check = route => attempt(`check/${idOf(route)}`, async () => {
 });
 
 function overview(route) {
-  const { namespace } = route, rates = traffic()?.get(nameOf(route)), secret = name => h('a', { href: link('secrets', { namespace, name }) }, name);
+  const { namespace } = route, rates = traffic()?.get(nameOf(route)), secret = name => anchor(objectLink('secrets', { namespace, name }), name);
   const warnings = need(`routes/${idOf(route)}`, () => get(at('routes', nameOf(route)), { namespace }), { stamp: route.version, every: 30_000 }).value?.warnings ?? [];
   const options = [[route.public, 'public'], [route.strip_path, 'path removed'], [route.sticky, 'sticky sessions'], [route.balance === 'least-connections', 'least connections'], [route.http2, 'HTTP/2 to the app'],
     [route.proxy_protocol, 'PROXY protocol'], [route.log_queries, 'query strings logged'], [route.circuit_breaker, 'circuit breaker'], [route.compress, 'compression']].filter(([isOn]) => isOn).map(([, text]) => text);
   return h('div.pad', why(route.reason, route.state === 'ready' ? 'warn' : routeState(route).tone), warnings.map(message => why({ message })),
     route.maintenance ? note('warn', h('p', 'The route is in maintenance mode. Clients get status 503.'))
-      : errorShare(route) >= 0.05 && note('bad', h('p', `${Math.round(errorShare(route) * 100)} % of the requests in the last minute got a status of 500 or above. `, h('a', { href: appLink({ name: route.app, namespace }) }, 'See the app'))),
+      : errorShare(route) >= 0.05 && note('bad', h('p', `${Math.round(errorShare(route) * 100)} % of the requests in the last minute got a status of 500 or above. `, anchor(appLink({ name: route.app, namespace }), 'See the app'))),
     checked.id === idOf(route) && h('section', { 'data-test': 'route-steps' }, h('h3', 'Request path, checked ', when(checked.at)), h('ul.alerts', checked.steps.map(step => h('li', { key: step.what + step.detail }, dot(step.passed ? 'good' : 'bad'),
-      h('div', h('p', prose(stepNames[step.what] ?? step.what[0].toUpperCase() + step.what.slice(1))), h('p.dim', prose(step.detail)), step.hint && h('p.dim', prose(step.hint))))))),
-    facts([['Target', h('a', { href: appLink({ name: route.app, namespace }) }, route.app), route.service && route.service !== route.app && `, service ${route.service}`, route.port && `, port ${route.port}`],
+      h('div', h('p', prose(stepNames[step.what] ?? capitalised(step.what))), h('p.dim', prose(step.detail)), step.hint && h('p.dim', prose(step.hint))))))),
+    facts([['Target', appAnchor({ name: route.app, namespace }), route.service && route.service !== route.app && `, service ${route.service}`, route.port && `, port ${route.port}`],
       route.shares && ['Traffic weights', [route, ...route.shares].map(goal => `${goal.app}${goal.service && goal.service !== goal.app ? `/${goal.service}` : ''} ${goal.weight}`).join(', ')],
       rates && ['Last minute', `${+rates.requests.toFixed(2)} requests per second`], ['Certificate', state(certificate(route))], route.certificate_ends_at && ['Expires', when(route.certificate_ends_at)],
       route.certificate_source && ['Issued by', issuers[route.certificate_source] ?? route.certificate_source, route.certificate && [', in secret ', secret(route.certificate)],
-        route.certificate_source === 'local' && h('div', h('a', { href: '#/https' }, 'Get a trusted certificate'))],
+        route.certificate_source === 'local' && h('div', anchor('#/https', 'Get a trusted certificate'))],
       route.certificate_reason && ['Why not from ACME', prose(route.certificate_reason.message)],
       route.redirect && ['Redirects to', h('code', route.redirect)], route.users && ['Password', 'users in secret ', secret(route.users)],
       route.forward_auth && ['Login service', h('code', route.forward_auth)], route.inherited?.forward_auth && ['Login service', `inherited from ${route.inherited.users_from}`],
@@ -276,11 +276,11 @@ function overview(route) {
 
 export function routeView(namespace, name, tab) {
   const found = read(), route = found.value?.items.find(other => idOf(other) === `${namespace}/${name}`), isLog = tab === 'requests';
-  if (!route) return { title: name, body: found.value && !found.isBusy ? empty(`Route \`${name}\` was not found in namespace \`${namespace}\`.`, h('a', { href: '#/routes' }, 'All routes')) : refused(found.error) || waiting() };
+  if (!route) return { title: name, body: found.value && !found.isBusy ? empty(`Route \`${name}\` was not found in namespace \`${namespace}\`.`, anchor('#/routes', 'All routes')) : refused(found.error) || waiting() };
   return {
     title: name, label: `Route ${name}`, head: state(routeState(route)), isFull: isLog,
     tools: [button('Check', { icon: 'check', kind: 'primary', busy: `check/${idOf(route)}`, 'data-test': 'check-route', onclick: () => check(route) }), buttons([editRoute], route), visit(route),
-      deleteRoute.button(route, { bare: true, kind: 'quiet' })],
+      deleteRoute.button(route, ICON_ONLY)],
     tabs: tabs([['overview', 'Overview', routeLink(route)], ['requests', 'Requests', `${routeLink(route)}/requests`]], isLog ? tab : 'overview', name),
     body: isLog ? logView(route.domain, { path: '/v1/route-logs', query: { namespace, route: name } }) : overview(route),
   };

@@ -9,7 +9,7 @@ import { addNode } from '../cluster/membership.js';
 import { activate, drain } from '../cluster/nodes.js';
 import { nodeLink } from '../cluster/usage.js';
 import { create as newDatabase } from '../data/databases.js';
-import { link, newConfig, newSecret, read } from '../data/secrets.js';
+import { newConfig, newSecret, read } from '../data/secrets.js';
 import { imageLink, images } from '../images/images.js';
 import { logIn } from '../images/registries.js';
 import { deployModel, validateDefinition } from '../models/definition.js';
@@ -17,6 +17,7 @@ import { installed, modelLink, served, weightsLink } from '../models/inventory.j
 import { modelState } from '../models/models.js';
 import { install } from '../models/weights.js';
 import { addRoute, nameOf, read as readRoutes, routeLink, routeState } from '../network/routes.js';
+import { goesTo, objectLink } from '../widgets/parts.js';
 import { live } from '../widgets/views.js';
 
 const DEPLOY = 'PUT /v1/apps/{name}';
@@ -55,8 +56,6 @@ function fit(text, query) {
 }
 
 const named = object => (object.namespace === 'default' ? object.name : `${object.namespace}/${object.name}`);
-const to = href => () => { location.hash = href; };
-const linkOf = (view, object) => `#/${view}/${encodeURIComponent(object.namespace)}/${encodeURIComponent(object.name)}`;
 const items = found => found.value?.items ?? [];
 
 /** The best matches, each with `name`, `kind`, `go()`, and an icon (`sign`) or a state (`tone`). */
@@ -69,44 +68,44 @@ export function choices(query) {
   const offer = (name, action, subject, more) => query && fit(name, query) && action.allowed(subject)
     && add(name, 'Action', () => action.open(subject), { sign: action.description.icon ?? 'play', ...more });
 
-  for (const [name, place, sign, needs] of views) if (!needs || can(needs)) add(name, 'View', to(`#/${place}`), { sign, first: true, bonus: 2 });
+  for (const [name, place, sign, needs] of views) if (!needs || can(needs)) add(name, 'View', goesTo(`#/${place}`), { sign, first: true, bonus: 2 });
   add('Switch cluster', 'Action', selectCluster, { sign: 'nodes' });
   for (const [name, action] of creations) offer(name, action);
   if (canDeploy) {
-    add('New app', 'Action', to('#/new'), { sign: 'plus', first: true, bonus: 3 });
-    add('Deploy an app', 'Action', to('#/new'), { sign: 'plus' });
-    add('Deploy a Compose file', 'Action', to('#/compose'), { sign: 'plus' });
-    add('Search models', 'Action', to('#/library'), { sign: 'search' });
+    add('New app', 'Action', goesTo('#/new'), { sign: 'plus', first: true, bonus: 3 });
+    add('Deploy an app', 'Action', goesTo('#/new'), { sign: 'plus' });
+    add('Deploy a Compose file', 'Action', goesTo('#/compose'), { sign: 'plus' });
+    add('Search models', 'Action', goesTo('#/library'), { sign: 'search' });
   }
   for (const app of all('app')) {
     const name = named(app);
-    add(name, 'App', to(appLink(app)), { tone: appState(app).tone, bonus: 5 });
+    add(name, 'App', goesTo(appLink(app)), { tone: appState(app).tone, bonus: 5 });
     if (!isLong) continue;
-    if (app.services.length > 1) for (const service of app.services) add(`${name}/${service.name}`, 'Service', to(appLink(app)), { sign: 'apps' });
-    add(`${name} logs`, 'App', to(appLink(app, 'logs')), { sign: 'logs' });
-    if (canExec) add(`${name} shell`, 'App', to(appLink(app, 'shell')), { sign: 'shell' });
-    if (canDeploy) add(`${name} variables`, 'App', to(appLink(app, 'variables')), { sign: 'apps' });
-    if (canDeploy) add(`${name} settings`, 'App', to(appLink(app, 'settings')), { sign: 'apps' });
+    if (app.services.length > 1) for (const service of app.services) add(`${name}/${service.name}`, 'Service', goesTo(appLink(app)), { sign: 'apps' });
+    add(`${name} logs`, 'App', goesTo(appLink(app, 'logs')), { sign: 'logs' });
+    if (canExec) add(`${name} shell`, 'App', goesTo(appLink(app, 'shell')), { sign: 'shell' });
+    if (canDeploy) add(`${name} variables`, 'App', goesTo(appLink(app, 'variables')), { sign: 'apps' });
+    if (canDeploy) add(`${name} settings`, 'App', goesTo(appLink(app, 'settings')), { sign: 'apps' });
     for (const action of [start, restart, stop, remove]) offer(`${action.description.label} ${name}`, action, app, { bonus: action === remove ? -5 : 0 });
   }
   for (const node of all('node')) {
-    add(node.name, 'Node', to(nodeLink(node)), { tone: nodeState(node).tone });
+    add(node.name, 'Node', goesTo(nodeLink(node)), { tone: nodeState(node).tone });
     if (isLong) for (const [verb, action] of [['Drain', drain], ['Uncordon', activate]]) offer(`${verb} ${node.name}`, action, node);
   }
-  for (const job of all('job')) add(job.id, 'Job', to(jobLink(job)), { tone: jobState(job).tone, bonus: -3 });
+  for (const job of all('job')) add(job.id, 'Job', goesTo(jobLink(job)), { tone: jobState(job).tone, bonus: -3 });
   for (const cron of all('cron')) {
-    add(cron.name, 'Schedule', to(cronLink(cron)), { sign: 'jobs' });
+    add(cron.name, 'Schedule', goesTo(cronLink(cron)), { sign: 'jobs' });
     if (isLong) offer(`Run ${cron.name} now`, trigger, cron);
   }
-  for (const volume of all('volume')) add(volume.name, 'Volume', to(linkOf('volumes', volume)), { sign: 'volumes' });
+  for (const volume of all('volume')) add(volume.name, 'Volume', goesTo(objectLink('volumes', volume)), { sign: 'volumes' });
   // These lists are requested now, and searched once they arrive.
-  for (const database of items(live('/v1/databases'))) add(named(database), 'Database', to(linkOf('databases', database)), { sign: 'databases', bonus: 6 });
+  for (const database of items(live('/v1/databases'))) add(named(database), 'Database', goesTo(objectLink('databases', database)), { sign: 'databases', bonus: 6 });
   for (const [kind, name, sign] of [['secrets', 'Secret', 'security'], ['configs', 'Config', 'logs']]) {
-    if (can(`GET /v1/${kind}`)) for (const item of items(read(kind))) add(named(item), name, to(link(kind, item)), { sign });
+    if (can(`GET /v1/${kind}`)) for (const item of items(read(kind))) add(named(item), name, goesTo(objectLink(kind, item)), { sign });
   }
-  for (const route of items(readRoutes())) add(nameOf(route), 'Route', to(routeLink(route)), { tone: routeState(route).tone });
-  for (const model of items(served())) add(named(model), 'Model', to(modelLink(model)), { tone: modelState(model).tone, bonus: 4 });
-  for (const weights of items(installed())) add(named(weights), 'Weights', to(weightsLink(weights)), { sign: 'weights' });
-  if (can('GET /v1/images')) for (const image of items(images())) add(shortImage(image.name), 'Image', to(imageLink(image)), { sign: 'images', bonus: -3 });
+  for (const route of items(readRoutes())) add(nameOf(route), 'Route', goesTo(routeLink(route)), { tone: routeState(route).tone });
+  for (const model of items(served())) add(named(model), 'Model', goesTo(modelLink(model)), { tone: modelState(model).tone, bonus: 4 });
+  for (const weights of items(installed())) add(named(weights), 'Weights', goesTo(weightsLink(weights)), { sign: 'weights' });
+  if (can('GET /v1/images')) for (const image of items(images())) add(shortImage(image.name), 'Image', goesTo(imageLink(image)), { sign: 'images', bonus: -3 });
   return found.sort((a, b) => b.score - a.score || a.name.length - b.name.length).slice(0, 16);
 }

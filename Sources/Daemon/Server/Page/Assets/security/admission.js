@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Admission policies, which limit the images and models that may run.
-import { action, raw, sizeText } from '../actions/action.js';
+import { action, addition, raw, sizeText } from '../actions/action.js';
 import { h } from '../base/dom.js';
 import { bytes, plural, prose } from '../base/words.js';
-import { note, small } from '../widgets/parts.js';
-import { section } from '../widgets/views.js';
+import { note, proseNote, small } from '../widgets/parts.js';
+import { NAME_COLUMN, section } from '../widgets/views.js';
 
 const PLAN = 'POST /v1/admission-policies/{name}/plan';
 const patterns = { images: 'Images', registries: 'Registries', privileges: 'Privileges', models: 'Models', hubs: 'Model hubs', licenses: 'Licenses of models', runtimes: 'Model runtimes' };
@@ -32,10 +32,10 @@ const applying = {
   wide: true, formTest: 'admission-form', endpoint: 'PUT /v1/admission-policies/{name}', also: [PLAN], renew: '/v1/admission-policies',
   run: (values, _, request, current) => request({ body: withoutEmptied(values, current), ...request.isDryRun && { endpoint: PLAN, query: { dry_run: undefined } } }),
   preview: ({ violations }) => (violations.length ? [note('warn', h('p', `${plural(violations.length, 'object breaks', 'objects break')} this policy. They keep running, but their next deploy is checked.`)),
-    small(['Object', 'Reason'], violations.map((item, key) => ({ key, cells: [`${item.kind} ${item.namespace}/${item.name}`, h('span.wrap', prose(item.message))] })), { label: 'Violations' })] : note('good', h('p', 'No existing object breaks this policy.'))),
+    small(['Object', 'Reason'], violations.map((item, key) => ({ key, cells: [`${item.kind} ${item.namespace}/${item.name}`, h('span.wrap', prose(item.message))] })), 'Violations')] : proseNote('good', 'No existing object breaks this policy.')),
   command: ({ max_size_bytes, ...policy }, _, current) => ['admission', 'apply', '-f', '-', raw('<<<'), JSON.stringify({ ...withoutEmptied(policy, current), max_size: sizeText(max_size_bytes) })],
 };
-const create = action({ ...applying, label: 'New policy', icon: 'plus', kind: 'primary', test: 'new-admission', creates: true, fields: { name: { label: 'Name', hint: '' }, ...policyFields } });
+const create = action({ ...applying, label: 'New policy', ...addition, test: 'new-admission', creates: true, fields: { name: { label: 'Name', hint: '' }, ...policyFields } });
 const edit = action({ ...applying, label: 'Edit', title: policy => `Policy ${policy.name}`, test: 'edit-admission', edits: true, fields: policyFields, values: (_, current) => current });
 
 const remove = action({
@@ -50,5 +50,5 @@ const rulesOf = policy => [
 
 export const admissionPolicies = () => section({
   label: 'Admission policies', text: 'A policy limits the images and models that anyone may run.', test: 'admission', path: '/v1/admission-policies', actions: [create], rowActions: [edit, remove],
-  columns: [['Name', policy => h('b', policy.name)], ['Mode', policy => policy.mode ?? 'enforce'], ['Namespaces', policy => policy.namespaces?.join(', ') ?? 'all'], ['Rules', policy => rulesOf(policy).map(text => h('div.wrap', prose(text)))]],
+  columns: [NAME_COLUMN, ['Mode', policy => policy.mode ?? 'enforce'], ['Namespaces', policy => policy.namespaces?.join(', ') ?? 'all'], ['Rules', policy => rulesOf(policy).map(text => h('div.wrap', prose(text)))]],
 });

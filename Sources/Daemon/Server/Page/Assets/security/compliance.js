@@ -4,7 +4,7 @@ import { get, send } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { need, renew } from '../base/state.js';
 import { plural, prose, state, when } from '../base/words.js';
-import { attempt, button, copyable, note, refused, save, small, waiting } from '../widgets/parts.js';
+import { attempt, button, copyable, headerBar, note, refused, save, small, waiting } from '../widgets/parts.js';
 
 const SHOWN = 100;
 const results = { failed: { tone: 'bad', word: 'Failed' }, unknown: { tone: 'warn', word: 'Unknown' }, passed: { tone: 'good', word: 'Passed' }, not_applicable: { tone: 'idle', word: 'Not applicable' } };
@@ -23,9 +23,9 @@ export function compliance() {
   const counts = Object.entries(results).map(([status, { word }]) => `${checks.filter(check => check.status === status).length} ${word.toLowerCase()}`);
   const total = findings.length + omitted_findings;
   return h('section', { 'data-test': 'compliance' }, refused(found.error),
-    h('header.split', h('p', `${plural(checks.length, 'check')}: ${counts.join(', ')}. Checked `, when(generated_at), '.'),
-      h('div.tools', button('Check again', { icon: 'restart', 'data-test': 'check-again', onclick: () => renew('compliance') }), download('HTML', 'compliance.html', '/v1/compliance/html'), download('JSON', 'compliance.json', '/v1/compliance'))),
-    small(['Result', 'Check', 'Rule', 'Findings'], checks.map(check => ({ key: check.id, cells: [state(results[check.status]), h('code', check.id), check.title, `${check.failed + check.unknown}`] })), { label: 'Checks' }),
+    headerBar(h('p', `${plural(checks.length, 'check')}: ${counts.join(', ')}. Checked `, when(generated_at), '.'),
+      button('Check again', { icon: 'restart', 'data-test': 'check-again', onclick: () => renew('compliance') }), download('HTML', 'compliance.html', '/v1/compliance/html'), download('JSON', 'compliance.json', '/v1/compliance')),
+    small(['Result', 'Check', 'Rule', 'Findings'], checks.map(check => ({ key: check.id, cells: [state(results[check.status]), h('code', check.id), check.title, `${check.failed + check.unknown}`] })), 'Checks'),
     h('p.dim', `Not checked: ${not_checked.join('; ')}.`),
     h('section', { 'data-test': 'findings' }, h('h2', `Findings (${total})`), findings.slice(0, SHOWN).map(finding), total > SHOWN && h('p.dim', `These are the ${SHOWN} most severe findings. Download the report to see more.`)));
 }

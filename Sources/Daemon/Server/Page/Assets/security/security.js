@@ -6,8 +6,8 @@ import { h } from '../base/dom.js';
 import { can, known, need } from '../base/state.js';
 import { plural, prose, state, when } from '../base/words.js';
 import { timeline } from '../monitoring/timeline.js';
-import { empty, facts, note, refused, small, tabs, waiting } from '../widgets/parts.js';
-import { buttons, section } from '../widgets/views.js';
+import { anchor, empty, facts, headerBar, note, proseNote, refused, small, tabs, waiting } from '../widgets/parts.js';
+import { buttons, loaded, section } from '../widgets/views.js';
 import { admissionPolicies } from './admission.js';
 import { auditExport, compliance } from './compliance.js';
 import { roles, tokens } from './tokens.js';
@@ -35,11 +35,11 @@ const grants = () => section({
 
 function certificates() {
   const found = need('certificates', () => get('/v1/security/certificates'), { every: 15_000 });
-  if (found.error?.status === 409) return note('idle', h('p', 'This node is standalone and needs no certificates. It gets them when you ', h('a', { href: '#/nodes' }, 'add a node'), '.'));
+  if (found.error?.status === 409) return note('idle', h('p', 'This node is standalone and needs no certificates. It gets them when you ', anchor('#/nodes', 'add a node'), '.'));
   if (!found.value) return refused(found.error) || waiting();
   const { items, authorities, exchange } = found.value;
   const soon = items.filter(item => item.days_left !== undefined && item.days_left < 7);
-  return [h('header.split', h('p', soon.length ? `${plural(soon.length, 'certificate expires', 'certificates expire')} within a week.` : 'Nodes renew their certificates automatically.'), h('div.tools', buttons([renewCertificates, rotateAuthority], found.value))),
+  return [headerBar(h('p', soon.length ? `${plural(soon.length, 'certificate expires', 'certificates expire')} within a week.` : 'Nodes renew their certificates automatically.'), buttons([renewCertificates, rotateAuthority], found.value)),
   exchange && note('busy', h('p', exchange.step === 'spreading' ? 'Distributing the new CA to all nodes' : 'Issuing node certificates from the new CA', exchange.waiting_for.length > 0 && `; waiting for ${exchange.waiting_for.join(', ')}`, '.')),
   small(['Node', 'State', 'Expires', 'Renewed'], items.map(item => ({ key: item.node, cells: [h('b', item.node), item.is_renewing ? state({ tone: 'busy', word: 'Renewing' }) : item.not_after === undefined ? h('span.dim', 'unknown') : state(item.days_left < 0 ? { tone: 'bad', word: 'Expired' } : item.days_left < 7 ? { tone: 'warn', word: 'Expires soon' } : { tone: 'good', word: 'Valid' }),
     when(item.not_after), when(item.renews_at)] }))),
@@ -48,10 +48,10 @@ function certificates() {
 
 function audit() {
   const found = need('audit', () => get('/v1/audit', { limit: 300 }), { every: 10_000 });
-  return [auditExport(), refused(found.error), found.value ? found.value.items.length ? timeline(found.value.items) : empty('The audit log is empty.') : !found.error && waiting()];
+  return [auditExport(), loaded(found, ({ items }) => (items.length ? timeline(items) : empty('The audit log is empty.')))];
 }
 
-const access = () => [note('idle', h('p', 'Tokens, certificates and the audit log require the admin role.')),
+const access = () => [proseNote('idle', 'Tokens, certificates and the audit log require the admin role.'),
   facts([['Logged in as', known.me.name || 'a token'], ['Your role', `${known.me.role}: ${roles[known.me.role]}`], ['Namespace', known.me.namespace ?? 'all'], known.me.expires_at && ['Token expires', when(known.me.expires_at)]])];
 
 export function security(tab) {

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // The settings of single sign-on: the identity provider, trust rules and sessions.
-import { action, flags, raw } from '../actions/action.js';
+import { action, fileTextField, flags, raw } from '../actions/action.js';
 import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { known, need } from '../base/state.js';
 import { moment } from '../base/words.js';
 import { publicOrigin } from '../network/routes.js';
-import { copyable, facts, small } from '../widgets/parts.js';
-import { buttons, live, loaded, section } from '../widgets/views.js';
+import { copyable, facts, headerBar, small } from '../widgets/parts.js';
+import { buttons, live, loaded, NAME_COLUMN, SCOPE_COLUMN, section } from '../widgets/views.js';
 import { revoke, roleFields, withoutField } from './tokens.js';
 
 const mayEdit = () => !known.me?.session;
 const pick = (object, names) => Object.fromEntries(Object.keys(names).map(name => [name, object?.[name]]));
-const issuerFields = { ca: { label: 'CA certificate of the issuer', widget: 'area', rows: 3, upload: true, hint: 'In PEM format.', advanced: true }, allow_http: { label: 'Allow an issuer without TLS', hint: 'Only for a trusted network.', advanced: true } };
+const issuerFields = { ca: { label: 'CA certificate of the issuer', ...fileTextField, hint: 'In PEM format.', advanced: true }, allow_http: { label: 'Allow an issuer without TLS', hint: 'Only for a trusted network.', advanced: true } };
 const issuerFlags = values => ({ issuer: values.issuer, 'ca-file': values.ca && 'ca.pem', 'allow-http': values.allow_http, ttl: values.ttl });
 
 const providerFields = current => ({
@@ -59,16 +59,16 @@ const deleteRule = action({
 const providerFacts = provider => [
   facts([['Issuer', provider.issuer], ['Client ID', provider.client_id], ['Client secret', provider.has_secret ? 'stored' : 'none'], ['Scopes', provider.scopes.join(' ')], ['Username claim', provider.username_claim], ['Groups claim', provider.groups_claim], ['Session lifetime', provider.ttl],
     ['Redirect URI', [...new Set([publicOrigin(), location.origin])].map(origin => copyable(`${origin}/oidc/callback`))]]),
-  small(['Group', 'Role', 'Namespace'], provider.mappings.map((mapping, index) => ({ key: index, cells: [h('b', mapping.group), mapping.role, mapping.namespace ?? 'all'] })), { label: 'Group mappings' })];
+  small(['Group', 'Role', 'Namespace'], provider.mappings.map((mapping, index) => ({ key: index, cells: [h('b', mapping.group), mapping.role, mapping.namespace ?? 'all'] })), 'Group mappings')];
 
 const conditions = rule => Object.entries({ ...rule.subject && { sub: rule.subject }, ...rule.claims }).map(pair => h('div', h('code', pair.join('='))));
 
 /** A part of the settings. */
 export const signOnSettings = () => [
   loaded(need('sso', async () => ((await get('/v1/oidc')).enabled ? get('/v1/oidc/provider') : null), { every: 15_000 }), provider => h('section', { 'data-test': 'oidc-provider' },
-    h('header.split', h('h2', 'Identity provider'), h('div.tools', buttons([setProvider, removeProvider], provider))), provider ? providerFacts(provider) : h('p.dim', 'No identity provider. People log in with API tokens.'),
+    headerBar(h('h2', 'Identity provider'), buttons([setProvider, removeProvider], provider)), provider ? providerFacts(provider) : h('p.dim', 'No identity provider. People log in with API tokens.'),
     !mayEdit() && h('p.dim', 'A single sign-on session cannot change these settings. Use an API token, or ', h('code', 'hivemind ui'), ' on a node.'))),
   section({ title: 'Trust rules', test: 'trust-rules', path: '/v1/oidc/trust-rules', key: rule => rule.name, actions: [addRule], rowActions: [editRule, deleteRule], none: 'No trust rules. They let CI jobs log in without a stored secret.',
-    columns: [['Name', rule => h('b', rule.name)], ['Issuer', rule => rule.issuer], ['Audience', rule => rule.audience], ['Conditions', conditions], ['Role', rule => rule.role], ['Namespace', rule => rule.namespace ?? 'all'], ['Lifetime', rule => rule.ttl]] }),
+    columns: [NAME_COLUMN, ['Issuer', rule => rule.issuer], ['Audience', rule => rule.audience], ['Conditions', conditions], ['Role', rule => rule.role], SCOPE_COLUMN, ['Lifetime', rule => rule.ttl]] }),
   section({ title: 'Sessions', test: 'sessions', items: live('/v1/tokens').value?.items.filter(token => token.session), rowActions: [revoke],
-    columns: [['Name', token => h('b', token.name)], ['Source', token => token.session], ['Role', token => token.role], ['Namespace', token => token.namespace ?? 'all'], ['Expires', token => moment(token.expires_at)]] })];
+    columns: [NAME_COLUMN, ['Source', token => token.session], ['Role', token => token.role], SCOPE_COLUMN, ['Expires', token => moment(token.expires_at)]] })];

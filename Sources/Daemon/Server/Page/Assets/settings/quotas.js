@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The resource limits of each namespace, and their usage.
-import { action, coresText, flags, sizeText } from '../actions/action.js';
+import { action, addition, coresText, flags, sizeText } from '../actions/action.js';
 import { h } from '../base/dom.js';
 import { bytes, cores, count } from '../base/words.js';
 import { section } from '../widgets/views.js';
@@ -15,7 +15,7 @@ const quotaForm = {
     flags({ cpus: coresText(values.cpu_millis), memory: sizeText(values.memory_bytes), apps: values.apps, tasks: values.tasks, volumes: values.volumes })],
 };
 
-const newQuota = action({ ...quotaForm, label: 'New quota', icon: 'plus', kind: 'primary', test: 'new-quota', creates: true,
+const newQuota = action({ ...quotaForm, label: 'New quota', ...addition, test: 'new-quota', creates: true,
   fields: { name: { label: 'Namespace', pick: 'namespace', test: 'namespace' }, ...limitFields } });
 
 const editQuota = action({ ...quotaForm, label: 'Edit', title: quota => `Quota of ${quota.namespace}`, test: 'edit-quota', fields: limitFields,

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // The settings of the cluster and of this browser.
-import { action, flags, raw } from '../actions/action.js';
+import { action, fileTextField, flags, raw } from '../actions/action.js';
 import { h } from '../base/dom.js';
 import { can, known } from '../base/state.js';
 import { state, when } from '../base/words.js';
 import { gpus, hubSettings } from '../models/hub.js';
 import { logTargets } from '../monitoring/targets.js';
 import { signOnSettings } from '../security/sso.js';
-import { facts, tabs, waiting, why } from '../widgets/parts.js';
+import { facts, headerBar, tabs, waiting, why } from '../widgets/parts.js';
 import { buttons, live, loaded } from '../widgets/views.js';
 import { browserSettings } from './appearance.js';
 import { quotas } from './quotas.js';
@@ -36,7 +36,7 @@ const traffic = now => (now.encryption_stage ? 'turning on encryption' : now.enc
 function cluster() {
   const now = known.cluster;
   if (!now) return waiting();
-  return [h('header.split', h('p.dim', 'These settings apply to all nodes.'), h('div.tools', buttons([encryptTraffic], now), changeCluster.button())), why(now.encryption_failure, 'bad'),
+  return [headerBar(h('p.dim', 'These settings apply to all nodes.'), buttons([encryptTraffic], now), changeCluster.button()), why(now.encryption_failure, 'bad'),
     facts([['Node down timeout', now.down_after], ['Overlay UDP port', now.overlay_port], ['Traffic between nodes', traffic(now)], ['Feature level', now.feature_level]])];
 }
 
@@ -45,7 +45,7 @@ const connectFleet = action({
   values: (_, { url, name, role = 'viewer', namespace, labels } = {}) => ({ url, name, role, namespace, labels }),
   fields: { url: { label: 'URL of the hub', mono: true, hint: '' }, name: { label: 'Name of this cluster in the hub', hint: '' }, token: { label: 'Enrollment token', widget: 'secret', required: true, hint: '' },
     role: { label: 'Role of the hub', required: true, short: true, hint: '', options: [['viewer', 'Viewer'], ['operator', 'Operator']] }, namespace: { label: 'Limit to namespace', pick: 'namespace', short: true, placeholder: 'all', hint: '' },
-    labels: { label: 'Labels', hint: '', advanced: true }, ca: { label: 'CA certificate of the hub', widget: 'area', rows: 3, upload: true, hint: 'In PEM format.', advanced: true }, allow_http: { label: 'Allow a hub without TLS', hint: '', advanced: true } },
+    labels: { label: 'Labels', hint: '', advanced: true }, ca: { label: 'CA certificate of the hub', ...fileTextField, hint: 'In PEM format.', advanced: true }, allow_http: { label: 'Allow a hub without TLS', hint: '', advanced: true } },
   command: values => ['fleet', 'connect', values.url, flags({ name: values.name, role: values.role, namespace: values.namespace, label: values.labels, 'ca-file': values.ca && 'ca.pem', 'allow-http': values.allow_http, 'token-stdin': true }), raw('< token.txt')],
 });
 
@@ -55,7 +55,7 @@ const disconnectFleet = action({
 });
 
 const fleet = () => loaded(live('/v1/fleet'), link => [
-  h('header.split', h('p.dim', 'A fleet hub shows and manages several clusters.'), h('div.tools', buttons([connectFleet, disconnectFleet], link))), link.error && why({ message: link.error, hint: link.hint, actions: link.actions }, 'bad'),
+  headerBar(h('p.dim', 'A fleet hub shows and manages several clusters.'), buttons([connectFleet, disconnectFleet], link)), link.error && why({ message: link.error, hint: link.hint, actions: link.actions }, 'bad'),
   facts([['State', state({ tone: { connected: 'good', connecting: 'busy', error: 'bad' }[link.state] ?? 'idle', word: link.state })], ['Hub', link.url], ['Name', link.name], ['Role of the hub', link.role], ['Namespace', link.namespace],
     link.last_contact_at && ['Last contact', when(link.last_contact_at)]])]);
 

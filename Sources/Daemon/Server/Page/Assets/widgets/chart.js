@@ -4,6 +4,7 @@ import { get } from '../base/api.js';
 import { draw, h } from '../base/dom.js';
 import { need } from '../base/state.js';
 import { bytes, percent } from '../base/words.js';
+import { chipButton, chipGroup } from './parts.js';
 
 /** The moment under the pointer, in all charts at once. */
 let pointer = null;
@@ -78,11 +79,10 @@ const sum = (series, step) => {
   return [...total].sort((a, b) => a[0] - b[0]);
 };
 
-export const ranges = [[900, '15 min'], [3600, '1 h'], [21_600, '6 h'], [86_400, '1 day'], [604_800, '1 week']];
-export const chosen = { range: 3600 };
+const ranges = [[900, '15 min'], [3600, '1 h'], [21_600, '6 h'], [86_400, '1 day'], [604_800, '1 week']];
+const chosen = { range: 3600 };
 
-export const rangePicker = () => h('div.chips', { role: 'group', 'aria-label': 'Time range' }, ranges.map(([size, name]) => h('button.chip', {
-  key: size, type: 'button', 'aria-pressed': String(size === chosen.range), onclick: () => { chosen.range = size; draw(); } }, name)));
+const rangePicker = () => chipGroup('Time range', ranges.map(([size, name]) => chipButton(size === chosen.range, { key: size, onclick: () => { chosen.range = size; draw(); } }, name)));
 
 function measured(name, target, namespace) {
   const range = chosen.range, step = Math.max(10, Math.round(range / 120));
@@ -106,24 +106,23 @@ export function usage(app) {
 
 const speed = n => `${bytes(n)}/s`;
 
-export function appCharts(app) {
-  const target = app.name, { namespace } = app;
-  const cpu = measured('hivemind_task_cpu_percent', target, namespace), memory = measured('hivemind_task_memory_bytes', target, namespace);
-  const received = measured('hivemind_task_network_received_bytes_per_second', target, namespace);
-  const sent = measured('hivemind_task_network_sent_bytes_per_second', target, namespace);
+const used = ({ points }) => [{ name: 'used', points }];
+
+/** The charts of CPU and memory, and a third one, over the same range. */
+function charts(cpu, memory, third) {
   const common = { from: cpu.to - chosen.range, to: cpu.to, step: cpu.step, isWaiting: cpu.isWaiting };
-  return [rangePicker(), h('div.charts',
-    chart({ title: 'CPU', lines: [{ name: 'used', points: cpu.points }], format: percent, ...common }),
-    chart({ title: 'Memory', lines: [{ name: 'used', points: memory.points }], format: bytes, ...common }),
-    chart({ title: 'Network', lines: [{ name: '↓', points: received.points }, { name: '↑', points: sent.points }], format: speed, ...common }))];
+  const all = [{ title: 'CPU', lines: used(cpu), format: percent }, { title: 'Memory', lines: used(memory), format: bytes }, third];
+  return [rangePicker(), h('div.charts', all.map(one => chart({ ...one, ...common })))];
+}
+
+export function appCharts(app) {
+  const read = name => measured(name, app.name, app.namespace);
+  const cpu = read('hivemind_task_cpu_percent'), memory = read('hivemind_task_memory_bytes');
+  const received = read('hivemind_task_network_received_bytes_per_second'), sent = read('hivemind_task_network_sent_bytes_per_second');
+  return charts(cpu, memory, { title: 'Network', lines: [{ name: '↓', points: received.points }, { name: '↑', points: sent.points }], format: speed });
 }
 
 export function nodeCharts(node) {
   const cpu = measured('hivemind_node_cpu_percent', node.name), memory = measured('hivemind_node_memory_bytes', node.name);
-  const disk = measured('hivemind_node_disk_used_bytes', node.name);
-  const common = { from: cpu.to - chosen.range, to: cpu.to, step: cpu.step, isWaiting: cpu.isWaiting };
-  return [rangePicker(), h('div.charts',
-    chart({ title: 'CPU', lines: [{ name: 'used', points: cpu.points }], format: percent, ...common }),
-    chart({ title: 'Memory', lines: [{ name: 'used', points: memory.points }], format: bytes, ...common }),
-    chart({ title: 'Disk', lines: [{ name: 'used', points: disk.points }], format: bytes, ...common }))];
+  return charts(cpu, memory, { title: 'Disk', lines: used(measured('hivemind_node_disk_used_bytes', node.name)), format: bytes });
 }

@@ -14,9 +14,9 @@ class Editor {
   attributes = {};
   undoMarks = [];
 
-  constructor(node, { language, readOnly, rows = 16 }) {
+  constructor(node, { language, rows = 16 }) {
     this.node = node;
-    this.area = Object.assign(document.createElement('textarea'), { className: 'area', spellcheck: false, autocapitalize: 'off', readOnly: Boolean(readOnly) });
+    this.area = Object.assign(document.createElement('textarea'), { className: 'area', spellcheck: false, autocapitalize: 'off' });
     this.area.oninput = event => {
       event.stopPropagation();
       this.edited(this.area.value);
@@ -42,7 +42,7 @@ class Editor {
   upgrade(language) {
     const { area, node } = this, hadFocus = document.activeElement === area;
     const mirror = this.mirror = window.CodeMirror(node, {
-      value: this.text, mode: MODES[language] ?? null, readOnly: area.readOnly, lineNumbers: true, tabSize: 2, specialChars: HIDDEN, inputStyle: 'textarea', dragDrop: false,
+      value: this.text, mode: MODES[language] ?? null, lineNumbers: true, tabSize: 2, specialChars: HIDDEN, inputStyle: 'textarea', dragDrop: false,
       // Tab moves the focus, so that the keyboard can leave the editor.
       extraKeys: { Tab: false, 'Shift-Tab': false, Esc: false },
     });
@@ -114,12 +114,12 @@ class Editor {
  * The editor as a view. `language` is `yaml` or `json`, and `marks` is a list of `{ line, message }`.
  * Other properties, such as `id` and `aria-label`, become attributes of the input. Ctrl+Enter submits the form.
  */
-export function editorView({ value, onInput, language, readOnly, rows, marks, key, 'data-test': test, ...attributes }) {
+export function editorView({ value, onInput, language, rows, marks, key, 'data-test': test, ...attributes }) {
   const args = { value, marks, attributes };
   return h('div.editor', {
     key: key ?? `editor-${test}`, 'data-test': test, args, oninput: event => onInput?.(event.currentTarget.value),
     island: node => {
-      const made = new Editor(node, { language, readOnly, rows });
+      const made = new Editor(node, { language, rows });
       made.update(args);
       return made;
     },

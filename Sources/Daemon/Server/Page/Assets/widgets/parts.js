@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Buttons, fields, questions and messages.
 import { draw, h, icon, patch } from '../base/dom.js';
-import { prose } from '../base/words.js';
+import { plainDot, prose } from '../base/words.js';
 
 const pending = new Set();
 
@@ -25,11 +25,16 @@ export async function attempt(key, run, done) {
 /** What an undo says that would take away what somebody else has done since. */
 export const overtaken = name => new Error(`Cannot undo: \`${name}\` has been changed again.`);
 
+export const ICON_ONLY = { bare: true, kind: 'quiet' };
+
 export const button = (label, { icon: name, kind = '', busy, bare, ...rest } = {}) => {
   const isBusy = busy !== undefined && pending.has(busy);
   return h('button', { type: 'button', class: kind, disabled: isBusy, 'aria-busy': isBusy && 'true', ...(bare ? { 'aria-label': label, title: label } : {}), ...rest },
     name && icon(name), !bare && h('span', label));
 };
+
+export const chipButton = (isPressed, props, ...kids) => h('button.chip', { type: 'button', 'aria-pressed': String(isPressed), ...props }, kids);
+export const chipGroup = (label, ...chips) => h('div.chips', { role: 'group', 'aria-label': label }, chips);
 
 /** What had the focus last outside of windows and messages. */
 let outside = null;
@@ -66,14 +71,14 @@ export function tell(what, { tone = 'good', hint, onCommand } = {}) {
 
 function drawMessages() {
   patch(document.getElementById('toasts'), messages.map(message => h('div.toast', { key: message.id, class: message.tone, role: message.tone === 'bad' ? 'alert' : undefined, 'data-test': 'toast' },
-    h('i.dot', { class: message.tone, 'aria-hidden': 'true' }),
+    plainDot(message.tone),
     h('p', prose(message.text), message.hint && h('small', prose(message.hint))),
     message.action && button(message.action, { 'data-test': 'undo', onclick: () => { message.leave(); message.run(); } }),
-    message.onCommand && button('Show the command', { icon: 'shell', bare: true, kind: 'quiet', 'data-test': 'toast-command', onclick: () => { message.leave(); message.onCommand(); } }),
-    button('Close', { icon: 'close', bare: true, kind: 'quiet', onclick: message.leave }))));
+    message.onCommand && button('Show the command', { icon: 'shell', ...ICON_ONLY, 'data-test': 'toast-command', onclick: () => { message.leave(); message.onCommand(); } }),
+    button('Close', { icon: 'close', ...ICON_ONLY, onclick: message.leave }))));
 }
 
-export async function copy(text, what = 'Copied') {
+export async function copy(text) {
   try {
     await navigator.clipboard.writeText(text);
   } catch {
@@ -85,7 +90,7 @@ export async function copy(text, what = 'Copied') {
     document.execCommand('copy');
     field.remove();
   }
-  tell(what);
+  tell('Copied');
 }
 
 /** Puts a blob where the browser keeps what it downloads. */
@@ -99,12 +104,23 @@ export function save(blob, name) {
 
 /** Something to be copied as it is. */
 export const copyable = (text, test) => h('div.copyable', h('code', { 'data-test': test }, text),
-  button('Copy', { icon: 'copy', kind: 'quiet', bare: true, onclick: () => copy(text) }));
+  button('Copy', { icon: 'copy', ...ICON_ONLY, onclick: () => copy(text) }));
+
+/** The address of a view of this page. */
+export const pageLink = (view, ...names) => `#/${view}/${names.map(encodeURIComponent).join('/')}`;
+export const objectLink = (view, { namespace, name }) => pageLink(view, namespace, name);
+export const goesTo = hash => () => { location.hash = hash; };
+export const anchor = (href, ...kids) => h('a', { href }, kids);
+
+export const namespaceTag = ({ namespace }) => namespace && namespace !== 'default' && h('small', namespace);
+export const headerBar = (heading, ...tools) => h('header.split', heading, h('div.tools', tools));
 
 /** A link to an address that a user wrote. Anything but HTTP and HTTPS stays text. */
 export const link = (url, text = url) => (/^https?:\/\//i.test(url ?? '') ? h('a', { href: url, target: '_blank', rel: 'noopener noreferrer' }, text) : text);
 
-export const note = (tone, ...kids) => h('div.note', { class: tone, role: tone === 'bad' ? 'alert' : undefined }, h('i.dot', { class: tone, 'aria-hidden': 'true' }), h('div', kids));
+export const note = (tone, ...kids) => h('div.note', { class: tone, role: tone === 'bad' ? 'alert' : undefined }, plainDot(tone), h('div', kids));
+export const proseNote = (tone, text) => note(tone, h('p', prose(text)));
+export const busyNote = text => note('busy', h('p', { role: 'status' }, prose(text)));
 
 let fixView = () => null;
 /** The fixes need most other views, so main.js supplies them. */
@@ -130,13 +146,17 @@ export const refused = error => why(error, 'bad');
 
 export const waiting = () => h('div.wait', { role: 'status', 'aria-label': 'Loading' }, h('i.w2'), h('i.w3'), h('i.w3'));
 
+export const loadState = ({ value, error }) => refused(error) || !value && waiting();
+
 export const empty = (text, ...more) => h('div.empty', h('p', prose(text)), more);
+
+export const barFill = percent => h('i', { style: { width: `${percent}%` } });
 
 export const facts = pairs => h('dl.facts', pairs.filter(pair => pair && pair[1] !== undefined && pair[1] !== null && pair[1] !== false)
   .map(([name, ...value]) => h('div', h('dt', name), h('dd', value))));
 
 /** A short table of its own height, for what belongs to one thing. */
-export const small = (heads, rows, { label } = {}) => h('div.small', { tabindex: '0', role: 'region', 'aria-label': label ?? heads.filter(Boolean).join(', ') }, h('table',
+export const small = (heads, rows, label) => h('div.small', { tabindex: '0', role: 'region', 'aria-label': label ?? heads.filter(Boolean).join(', ') }, h('table',
   h('thead', h('tr', heads.map(head => h('th', { scope: 'col' }, head || h('span.unseen', 'Actions'))))),
   h('tbody', rows.map(({ key, cells, ...rest }) => h('tr', { key, ...rest }, cells.map(cell => h('td', cell)))))));
 
@@ -151,15 +171,13 @@ export const tabs = (items, now, label) => h('div.tabs', { role: 'tablist', 'ari
 
 // MARK: Forms
 
+export const VERBATIM = { autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off' };
+
 export const field = (label, control, hint) => h('label.field', h('span', label), control, hint && h('small', prose(hint)));
 
 /** A field that is a part of `form`. */
-export const input = (form, name, props = {}) => h('input', { type: 'text', autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off', name,
+export const input = (form, name, props = {}) => h('input', { type: 'text', ...VERBATIM, name,
   value: form[name] ?? '', oninput: event => { form[name] = event.target.value; draw(); }, ...props });
-
-/** The same for text of several lines. */
-export const area = (form, name, props = {}) => h('textarea.area', { autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off', name, rows: 10, value: form[name] ?? '',
-  oninput: event => { form[name] = event.target.value; draw(); }, ...props });
 
 export const choice = (form, name, options, props = {}) => h('select', { name, value: form[name] ?? '',
   onchange: event => { form[name] = event.target.value; draw(); }, ...props },
@@ -225,7 +243,7 @@ export function questions() {
   },
     oncancel: event => { event.preventDefault(); close(); } },
   h('form', { onsubmit: submit, novalidate: true },
-    h('header', h('h2', { id: 'question' }, title), button('Close', { icon: 'close', bare: true, kind: 'quiet', onclick: close })),
+    h('header', h('h2', { id: 'question' }, title), button('Close', { icon: 'close', ...ICON_ONLY, onclick: close })),
     h('div.body', result ? result() : body(form), refused(error)),
     h('footer', !result && button(question.submit ? 'Cancel' : 'Close', { onclick: close }), tools?.(),
       (result || question.submit) && h('button', { type: 'submit', class: kind, disabled: !isReady, 'aria-busy': isBusy && 'true', 'data-test': 'confirm' }, result ? 'Done' : typeof action === 'function' ? action() : action))));

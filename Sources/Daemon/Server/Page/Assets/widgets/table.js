@@ -2,7 +2,7 @@
 // A list that draws only the rows that are seen, however many there are; made for keys as much as for a mouse.
 import { draw, h, icon } from '../base/dom.js';
 import { count } from '../base/words.js';
-import { button, empty, waiting } from './parts.js';
+import { anchor, button, chipButton, chipGroup, empty, namespaceTag, waiting } from './parts.js';
 
 /** A phone: what is open of a list covers it. */
 export const isNarrow = matchMedia('(max-width: 760px)');
@@ -13,7 +13,7 @@ const places = new Map();
 const BLOCK = 8;
 const CARDS = 48;
 
-export const place = id => {
+const place = id => {
   if (!places.has(id)) places.set(id, { query: '', top: 0, height: 900, active: -1, sort: undefined, down: false, chip: '', cards: CARDS });
   return places.get(id);
 };
@@ -45,6 +45,8 @@ function pick(here, { items, words, columns, chips = [], stamp }) {
 const passed = cell => (Array.isArray(cell) ? cell.map(passed) : !cell?.tag ? cell
   : { ...cell, props: cell.tag === 'a' || cell.tag === 'button' ? { ...cell.props, tabindex: '-1' } : cell.props, kids: cell.kids.map(passed) });
 
+const cellOf = ({ cell, by, format = value => value }, item) => (cell ? cell(item) : format(by(item)));
+
 function storedLayout(id) {
   try { return localStorage.getItem(`layout-${id}`) ?? 'list'; } catch { return 'list'; }
 }
@@ -55,7 +57,7 @@ function layoutChoice(id, here) {
     try { localStorage.setItem(`layout-${id}`, layout); } catch { /* The choice lasts until the page is closed. */ }
     draw();
   };
-  return h('div.chips', { role: 'group', 'aria-label': 'Layout' }, [['list', 'List'], ['cards', 'Cards']].map(([layout, name]) =>
+  return chipGroup('Layout', [['list', 'List'], ['cards', 'Cards']].map(([layout, name]) =>
     button(name, { kind: 'chip', 'aria-pressed': String(here.layout === layout), 'data-test': `layout-${layout}`, onclick: () => choose(layout) })));
 }
 
@@ -66,15 +68,27 @@ const cards = (here, shown, { id, label, keyOf, href, card }) => h('div.rows.dec
 
 const noMatch = here => h('p.none', { role: 'status' }, 'Nothing matches the filter. ', h('button.text', { type: 'button', onclick: () => { here.query = ''; here.chip = ''; draw(); } }, 'Show all'));
 
+/** The first column of most tables. It links to the item. */
+export const linkColumn = (href, { by = item => item.name, ...rest } = {}) => (
+  { id: 'name', name: 'Name', width: 'minmax(140px, 2fr)', narrow: 'minmax(0, 1fr)', by, cell: item => [anchor(href(item), by(item)), namespaceTag(item)], ...rest });
+
+export const USED_BY = { id: 'used', name: 'Used by', width: 'minmax(120px, 2fr)', narrow: 'minmax(0, 1fr)' };
+
+const NO_ITEMS = [];
+/** The options of `table` for a list from `need`. */
+export const tableItems = ({ value, error }) => ({ items: value?.items ?? NO_ITEMS, isRead: Boolean(value || error) });
+
 /**
  * @param columns `{id, name, width, by(item), cell(item), narrow}`; `narrow` is its width on a phone, without it it is left out there.
+ *   Without `cell`, it shows the value of `by`, through `format(value)` if there is one.
  * @param words texts of an item that the filter looks at.
  * @param stamp changes when those texts change although the items do not.
  * @param chips `{id, name, fits(item)}`, each a filter with a count.
  * @param card the content of an item's card. With it, the user chooses between cards and rows.
  */
 export function table(options) {
-  const { id, label, items, columns, keyOf, href, chips = [], tools, isRead = true, none } = options;
+  const { id, label, items, columns, keyOf, href, tools, isRead = true, none } = options;
+  const chips = options.chips ? [{ id: '', name: 'All' }, ...options.chips] : [];
   const here = place(id);
   if (here.sort === undefined) {
     here.sort = options.sort ?? columns[0].id;
@@ -122,10 +136,9 @@ export function table(options) {
           else if (event.key === 'Escape' && here.query) { here.query = ''; event.stopPropagation(); draw(); } else return;
           event.preventDefault();
         } }), h('kbd', '/')),
-      h('div.chips', { role: 'group', 'aria-label': 'Filter by state' }, chips.map(chip => {
+      chipGroup('Filter by state', chips.map(chip => {
         const size = here.counts[chip.id];
-        return (size > 0 || chip.id === here.chip || !chip.fits) && h('button.chip', { key: chip.id, type: 'button', 'aria-pressed': String(chip.id === here.chip),
-          onclick: () => { here.chip = chip.id; draw(); } }, chip.name, h('em', count(size)));
+        return (size > 0 || chip.id === here.chip || !chip.fits) && chipButton(chip.id === here.chip, { key: chip.id, onclick: () => { here.chip = chip.id; draw(); } }, chip.name, h('em', count(size)));
       })),
       h('div.tools', here.layout && items.length > 0 && layoutChoice(id, here), tools)),
     !isRead ? waiting() : items.length === 0 ? none ?? empty(`No ${label.toLowerCase()}.`) : hasCards ? cards(here, shown, options) : h('div.rows', {
@@ -158,7 +171,7 @@ export function table(options) {
           here.active = at;
           if (href) go(item);
         } },
-      seen.map(column => h('div', { role: 'gridcell', key: column.id, class: column.class }, href ? passed(column.cell(item)) : column.cell(item))));
+      seen.map(column => h('div', { role: 'gridcell', key: column.id, class: column.class }, href ? passed(cellOf(column, item)) : cellOf(column, item))));
     })),
     items.length > 0 && shown.length === 0 && noMatch(here)));
 }
