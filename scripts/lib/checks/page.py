@@ -12,7 +12,7 @@ from page_files import ASSETS
 from .tree import CheckError, Tree, Violation
 
 IMPORT = re.compile(r"""\b(?:from |import |import\()['"](\.[^'"]+)['"]""")
-ON_DEMAND = re.compile(r"""\bonDemand\(['"]([^'"]+)['"]""")
+ON_DEMAND = re.compile(r"""\b(?:onDemand|withPanel)\(['"]([^'"]+)['"]""")
 
 
 def unembedded_assets(tree: Tree) -> Iterator[Violation]:

@@ -24,10 +24,7 @@ const main = document.getElementById('main'), side = document.getElementById('si
 const withPanel = (file, list, detail) => ({ list: onDemand(file, list), detail: onDemand(file, detail, inDrawer), size: 2 });
 
 const modelTabs = here => tabs([['models', 'Models', '#/models'], ['weights', 'Weights', '#/weights'], ['library', 'Library', '#/library']], here, 'Models, weights and library');
-function modelPage(here, list, detail) {
-  const view = withPanel(`models/${here}.js`, list, detail);
-  return { ...view, list: () => [modelTabs(here), view.list()] };
-}
+const withModelTabs = (here, view) => ({ ...view, list: () => [modelTabs(here), view.list()] });
 
 /** The tabs below an entry of the navigation: an address, a name, and the endpoint that the tab needs. */
 const sections = {
@@ -64,9 +61,9 @@ const views = {
   kinds: { nav: 'resources', title: 'Kinds of custom resources', list: onDemand('data/resources.js', 'kindList') },
   risks: { title: 'Risks', list: onDemand('data/risks.js', 'riskList') },
   images: { title: 'Images', needs: 'GET /v1/images', ...withPanel('images/images.js', 'imageList', 'imageView') },
-  models: { title: 'Models', ...modelPage('models', 'modelList', 'modelView') },
-  weights: { nav: 'models', title: 'Weights', ...modelPage('weights', 'weightsList', 'weightsView') },
-  library: { nav: 'models', title: 'Library', ...modelPage('library', 'libraryList', 'libraryView'), size: 1 },
+  models: { title: 'Models', ...withModelTabs('models', withPanel('models/models.js', 'modelList', 'modelView')) },
+  weights: { nav: 'models', title: 'Weights', ...withModelTabs('weights', withPanel('models/weights.js', 'weightsList', 'weightsView')) },
+  library: { nav: 'models', title: 'Library', ...withModelTabs('library', withPanel('models/library.js', 'libraryList', 'libraryView')), size: 1 },
   registries: { nav: 'images', title: 'Registries', needs: 'GET /v1/registries', list: onDemand('images/registries.js', 'registryList') },
   updates: { nav: 'images', title: 'Updates', list: onDemand('images/updates.js', 'updateList') },
   scans: { nav: 'images', title: 'Scans', list: onDemand('images/scans.js', 'scanList') },
