@@ -16,10 +16,8 @@ package struct RestoreOptions: ParsableArguments {
                 + "clusters formed with join tokens.",
             valueName: "address"))
     package var advertise: String?
-    @Option(help: ArgumentHelp("TCP port for traffic between nodes (default: 4484).", valueName: "port"))
-    package var peerPort: Int?
-    @Option(help: ArgumentHelp("TCP port of the API (default: 4483).", valueName: "port"))
-    package var apiPort: Int?
+    @Option("TCP port for traffic between nodes (default: 4484).", valueName: "port") package var peerPort: Int?
+    @Option("TCP port of the API (default: 4483).", valueName: "port") package var apiPort: Int?
     @Option(
         help: ArgumentHelp(
             "File with the recovery code from `cluster init`, or - for standard input (default: prompt on a "

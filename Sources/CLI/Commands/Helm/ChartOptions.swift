@@ -9,20 +9,14 @@ struct ChartOptions: ParsableArguments {
         help: ArgumentHelp("YAML file with values, or - for standard input (repeatable).", valueName: "file"),
         completion: .file())
     var values: [String] = []
-    @Option(help: ArgumentHelp("Set values, such as a.b=1,c=2 (repeatable).", valueName: "key=value"))
-    var set: [String] = []
-    @Option(help: ArgumentHelp("Set values as strings (repeatable).", valueName: "key=value"))
-    var setString: [String] = []
-    @Option(help: ArgumentHelp("Set values to the contents of files (repeatable).", valueName: "key=file"))
-    var setFile: [String] = []
-    @Option(help: ArgumentHelp("Set values as JSON (repeatable).", valueName: "key=json"))
-    var setJson: [String] = []
-    @Option(help: ArgumentHelp("Set one value to a literal string (repeatable).", valueName: "key=value"))
-    var setLiteral: [String] = []
+    @Option("Set values, such as a.b=1,c=2 (repeatable).", valueName: "key=value") var set: [String] = []
+    @Option("Set values as strings (repeatable).", valueName: "key=value") var setString: [String] = []
+    @Option("Set values to the contents of files (repeatable).", valueName: "key=file") var setFile: [String] = []
+    @Option("Set values as JSON (repeatable).", valueName: "key=json") var setJson: [String] = []
+    @Option("Set one value to a literal string (repeatable).", valueName: "key=value") var setLiteral: [String] = []
     @Option(help: "Version or version constraint of the chart (default: the latest).")
     var version: String?
-    @Option(help: ArgumentHelp("URL of the chart repository.", valueName: "url"))
-    var repo: String?
+    @Option("URL of the chart repository.", valueName: "url") var repo: String?
     @Flag(help: "Include development versions of the chart.")
     var devel: Bool = false
     @Flag(help: "Use HTTP instead of HTTPS for an OCI registry.")
@@ -53,9 +47,8 @@ struct ChartOptions: ParsableArguments {
     var dependencyUpdate: Bool = false
     @Flag(help: "Do not install the definitions in the chart's crds directory.")
     var skipCrds: Bool = false
-    @Option(help: ArgumentHelp("Kubernetes version that the templates see.", valueName: "version"))
-    var kubeVersion: String?
-    @Option(help: ArgumentHelp("Additional API version that the templates see (repeatable).", valueName: "api"))
+    @Option("Kubernetes version that the templates see.", valueName: "version") var kubeVersion: String?
+    @Option("Additional API version that the templates see (repeatable).", valueName: "api")
     var apiVersions: [String] = []
 
     mutating func validate() throws {

@@ -21,8 +21,7 @@ struct DeployOptions: ParsableArguments {
     var takeOwnership: Bool = false
     @Option(help: ArgumentHelp("Number of revisions to keep, at most 25; 0 means 25.", valueName: "n"))
     var historyMax: UInt8 = 10
-    @Option(help: ArgumentHelp("Description of the revision in the history.", valueName: "text"))
-    var description: String?
+    @Option("Description of the revision in the history.", valueName: "text") var description: String?
     @Flag(name: .yes, help: "Do not ask before using a revision that a limited token stored.")
     var yes: Bool = false
     /// Flags of Helm that ask for what happens anyway.

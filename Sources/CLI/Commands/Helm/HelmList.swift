@@ -106,8 +106,7 @@ struct HelmGet: AsyncParsableCommand {
     var part: Part
     @Argument(help: .release)
     var name: String
-    @Option(help: ArgumentHelp("Revision to read (default: the latest).", valueName: "n"))
-    var revision: Int?
+    @Option("Revision to read (default: the latest).", valueName: "n") var revision: Int?
     @Flag(name: [.customShort("a"), .long], help: "Include the chart's default values.")
     var all: Bool = false
     @OptionGroup var global: GlobalOptions

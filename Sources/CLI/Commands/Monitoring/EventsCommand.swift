@@ -20,8 +20,7 @@ package struct EventsCommand: AsyncParsableCommand {
             """,
         examples: "events", "events --since 10m --filter app=web", "events --kind app,task --after 1200 -o json")
 
-    @Option(help: ArgumentHelp("Show events after this index.", valueName: "index"))
-    package var after: String?
+    @Option("Show events after this index.", valueName: "index") package var after: String?
     @Option(
         help: ArgumentHelp(
             "Show only events of these kinds: app, service, task, node, volume, config, job, cron, cluster, "
@@ -32,11 +31,9 @@ package struct EventsCommand: AsyncParsableCommand {
         name: [.customShort("f"), .long],
         help: ArgumentHelp("Filter events by type or app (repeatable).", valueName: "key=value"))
     package var filter: [String] = []
-    @Option(
-        help: ArgumentHelp("Show past events since this time first: 10m, 2h or an RFC 3339 time.", valueName: "time"))
+    @Option("Show past events since this time first: 10m, 2h or an RFC 3339 time.", valueName: "time")
     package var since: String?
-    @Option(help: ArgumentHelp("Stop streaming events at this time.", valueName: "time"))
-    package var until: String?
+    @Option("Stop streaming events at this time.", valueName: "time") package var until: String?
     @OptionGroup package var part: ProjectServices
     @OptionGroup package var global: GlobalOptions
     @OptionGroup package var scope: NamespaceOption

@@ -32,17 +32,13 @@ package struct LogsCommand: AsyncParsableCommand {
         name: [.customShort("n"), .long],
         help: ArgumentHelp("Number of lines to show from the end of each task's log, or `all`.", valueName: "lines"))
     package var tail: TailCount?
-    @Option(help: ArgumentHelp("Show logs since this time: 10m, 2h or an RFC 3339 time.", valueName: "time"))
-    package var since: String?
-    @Option(help: ArgumentHelp("Show logs before this time.", valueName: "time"))
-    package var until: String?
+    @Option("Show logs since this time: 10m, 2h or an RFC 3339 time.", valueName: "time") package var since: String?
+    @Option("Show logs before this time.", valueName: "time") package var until: String?
     @Flag(
         name: [.customShort("p"), .long], help: "Show the logs of the previous container, from before the last restart."
     )
     package var previous = false
-    @Option(
-        help: ArgumentHelp(
-            "Show only lines that match this regular expression; prefix it with (?i) to ignore case.", valueName: "re"))
+    @Option("Show only lines that match this regular expression; prefix it with (?i) to ignore case.", valueName: "re")
     package var grep: String?
     @Flag(name: [.customShort("t"), .long], help: "Show timestamps.")
     package var timestamps = false

@@ -25,14 +25,9 @@ package struct MetricsCommand: AsyncParsableCommand {
         help: "APP, APP/SERVICE, APP.N (replica N), a task ID, a domain or a node name.",
         completion: .custom(completeTargets))
     package var target: String?
-    @Option(
-        help: ArgumentHelp(
-            "Metrics to show (default: CPU, memory, network, requests and connections).", valueName: "names"))
+    @Option("Metrics to show (default: CPU, memory, network, requests and connections).", valueName: "names")
     package var name: String?
-    @Option(
-        help: ArgumentHelp(
-            "Show metrics since this time: 10m, 7d or an RFC 3339 time (default: 1h).", valueName: "time")
-    )
+    @Option("Show metrics since this time: 10m, 7d or an RFC 3339 time (default: 1h).", valueName: "time")
     package var since: String?
     @Flag(name: [.customShort("a"), .long], help: "Include tasks that have exited.")
     var all = false

@@ -19,12 +19,9 @@ package struct TimelineCommand: AsyncParsableCommand {
 
     @Argument(help: "Show only the events of this app.", completion: .custom(completeAppNames))
     package var app: String?
-    @Option(help: ArgumentHelp("Show events since this time: 10m, 2h or an RFC 3339 time.", valueName: "time"))
-    package var since: String?
+    @Option("Show events since this time: 10m, 2h or an RFC 3339 time.", valueName: "time") package var since: String?
     @Option(
-        help: ArgumentHelp(
-            "Show events around this time: 03:10 (UTC, within the last 24 hours) or an RFC 3339 time.",
-            valueName: "time"))
+        "Show events around this time: 03:10 (UTC, within the last 24 hours) or an RFC 3339 time.", valueName: "time")
     var at: String?
     @Option(
         name: [.customShort("n"), .long],

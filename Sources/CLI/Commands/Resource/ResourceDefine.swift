@@ -26,14 +26,10 @@ struct ResourceDefine: AsyncParsableCommand {
             "JSON or YAML file with the schema or with CRDs, or - for standard input.", valueName: "file"),
         completion: .file())
     var schema: String?
-    @Option(help: ArgumentHelp("API group, such as example.com (default: none).", valueName: "domain"))
-    var group: String?
-    @Option(help: ArgumentHelp("API version (default: v1).", valueName: "version"))
-    var apiVersion: String?
-    @Option(help: ArgumentHelp("Plural of the kind, if it is irregular.", valueName: "name"))
-    var plural: String?
-    @Option(help: ArgumentHelp("Another name for the kind in commands. Can be repeated.", valueName: "name"))
-    var shortName: [String] = []
+    @Option("API group, such as example.com (default: none).", valueName: "domain") var group: String?
+    @Option("API version (default: v1).", valueName: "version") var apiVersion: String?
+    @Option("Plural of the kind, if it is irregular.", valueName: "name") var plural: String?
+    @Option("Another name for the kind in commands. Can be repeated.", valueName: "name") var shortName: [String] = []
     @Option(help: "`namespaced` (the default) or `cluster`.")
     var scope: String?
     @OptionGroup var global: GlobalOptions

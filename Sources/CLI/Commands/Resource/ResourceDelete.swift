@@ -41,8 +41,7 @@ struct ResourceDelete: AsyncParsableCommand {
         help: ArgumentHelp(
             "Delete dependents afterwards (background), first (foreground), or not (orphan).", valueName: "policy"))
     var cascade: String = Cascade.background.rawValue
-    @Option(help: ArgumentHelp("Delete only if the resource still has this version.", valueName: "version"))
-    var resourceVersion: UInt64?
+    @Option("Delete only if the resource still has this version.", valueName: "version") var resourceVersion: UInt64?
     @Flag(help: "Succeed if a resource does not exist.")
     var ignoreNotFound: Bool = false
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false

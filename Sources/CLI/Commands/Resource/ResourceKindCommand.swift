@@ -48,8 +48,7 @@ struct ResourceExplain: AsyncParsableCommand {
 
     @Argument(help: "Name of the kind.", completion: .custom(completeKinds))
     var kind: String
-    @Option(help: ArgumentHelp("API version, such as v1 (default: the storage version).", valueName: "version"))
-    var apiVersion: String?
+    @Option("API version, such as v1 (default: the storage version).", valueName: "version") var apiVersion: String?
     @OptionGroup var global: GlobalOptions
 
     func run() async throws {

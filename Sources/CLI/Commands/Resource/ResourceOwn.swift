@@ -18,8 +18,7 @@ struct ResourceOwn: AsyncParsableCommand {
         help: ArgumentHelp("The kind and the name of the owner.", valueName: "kind name"),
         completion: .custom(completeKinds))
     var words: [String]
-    @Option(help: ArgumentHelp("The app, in the namespace of the owner.", valueName: "name"))
-    var app: String?
+    @Option("The app, in the namespace of the owner.", valueName: "name") var app: String?
     @Flag(help: "End the ownership, and keep the app.")
     var remove: Bool = false
     @OptionGroup var global: GlobalOptions

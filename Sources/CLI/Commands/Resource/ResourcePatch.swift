@@ -86,8 +86,7 @@ struct ResourceSetStatus: AsyncParsableCommand {
 struct WriteTarget: ParsableArguments {
     @Argument(help: ArgumentHelp("The kind and the name.", valueName: "kind name"), completion: .custom(completeKinds))
     var words: [String]
-    @Option(help: ArgumentHelp("Write only if the resource still has this version.", valueName: "version"))
-    var resourceVersion: UInt64?
+    @Option("Write only if the resource still has this version.", valueName: "version") var resourceVersion: UInt64?
 
     func send(_ document: JSONValue, to endpoint: Endpoint<RawBody, RawBody>, _ client: Client, _ output: Output)
         async throws

@@ -7,7 +7,7 @@ package import Model
 
 /// On verbs that are about an app as a whole, or one service of it.
 package struct ServiceChoice: ParsableArguments {
-    @Option(help: ArgumentHelp("Apply only to this service of the app; same as APP/SERVICE.", valueName: "name"))
+    @Option("Apply only to this service of the app; same as APP/SERVICE.", valueName: "name")
     package var service: String?
 
     package init() {}

@@ -7,18 +7,14 @@ internal import Parse
 
 /// The flags that make a service, but for those of `HealthOptions` and `DockerOptions`.
 package struct ServiceOptions: ParsableArguments {
-    @Option(
-        help: ArgumentHelp("Image to run, such as nginx:1.27 or registry:5000/team/app@sha256:…", valueName: "image"))
+    @Option("Image to run, such as nginx:1.27 or registry:5000/team/app@sha256:…", valueName: "image")
     package var image: String?
 
     // Optional, without defaults: an update changes only what was given.
-    @Option(help: ArgumentHelp("Number of replicas, 0 to 1000 (default: 1).", valueName: "n"))
-    package var replicas: Int?
+    @Option("Number of replicas, 0 to 1000 (default: 1).", valueName: "n") package var replicas: Int?
 
     @Option(
-        help: ArgumentHelp(
-            "Run a set number of replicas (replicated, the default), or one on every eligible node (global).",
-            valueName: "mode"))
+        "Run a set number of replicas (replicated, the default), or one on every eligible node (global).", valueName: "mode")
     package var mode: ServiceMode?
 
     @Option(
@@ -36,8 +32,7 @@ package struct ServiceOptions: ParsableArguments {
             valueName: "source:/path[:ro]"))
     package var volume: [String] = []
 
-    @Option(help: ArgumentHelp("Mount a tmpfs; repeatable.", valueName: "/path[:size=64m,mode=1777]"))
-    var tmpfs: [String] = []
+    @Option("Mount a tmpfs; repeatable.", valueName: "/path[:size=64m,mode=1777]") var tmpfs: [String] = []
 
     @Option(
         name: [.customShort("e"), .long],
@@ -59,41 +54,30 @@ package struct ServiceOptions: ParsableArguments {
             valueName: "name[:target]"))
     package var secret: [String] = []
 
-    @Option(help: ArgumentHelp("Mount a config as a file; repeatable.", valueName: "name:/path"))
-    package var config: [String] = []
+    @Option("Mount a config as a file; repeatable.", valueName: "name:/path") package var config: [String] = []
 
-    @Option(help: ArgumentHelp("CPU limit in cores, such as 0.5, 2 or 250m.", valueName: "cores"))
-    package var cpu: String?
+    @Option("CPU limit in cores, such as 0.5, 2 or 250m.", valueName: "cores") package var cpu: String?
 
     @Option(
         name: [.customShort("m"), .long], help: ArgumentHelp("Memory limit, such as 256m or 1g.", valueName: "size"))
     var memory: String?
 
-    @Option(help: ArgumentHelp("CPU cores to reserve on the node for each replica.", valueName: "cores"))
-    var reserveCpu: String?
+    @Option("CPU cores to reserve on the node for each replica.", valueName: "cores") var reserveCpu: String?
 
-    @Option(help: ArgumentHelp("Memory to reserve on the node for each replica.", valueName: "size"))
-    var reserveMemory: String?
+    @Option("Memory to reserve on the node for each replica.", valueName: "size") var reserveMemory: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Run only on nodes that match this constraint; repeatable.", valueName: "node.labels.zone == eu"))
+    @Option("Run only on nodes that match this constraint; repeatable.", valueName: "node.labels.zone == eu")
     var constraint: [String] = []
 
     @Option(
-        help: ArgumentHelp(
-            "Spread replicas over the values of this node label first, then over zones; repeatable.",
-            valueName: "label"))
+        "Spread replicas over the values of this node label first, then over zones; repeatable.", valueName: "label")
     var spread: [String] = []
 
-    @Option(help: ArgumentHelp("Allow running on nodes with this taint; repeatable.", valueName: "taint"))
-    var toleration: [String] = []
+    @Option("Allow running on nodes with this taint; repeatable.", valueName: "taint") var toleration: [String] = []
 
-    @Option(help: ArgumentHelp("Maximum number of replicas per node.", valueName: "n"))
-    var maxPerNode: Int?
+    @Option("Maximum number of replicas per node.", valueName: "n") var maxPerNode: Int?
 
-    @Option(help: ArgumentHelp("Maximum number of processes and threads (default: 4096).", valueName: "n"))
-    var pids: Int64?
+    @Option("Maximum number of processes and threads (default: 4096).", valueName: "n") var pids: Int64?
 
     @Option(
         help: ArgumentHelp(
@@ -111,11 +95,9 @@ package struct ServiceOptions: ParsableArguments {
         name: [.customShort("w"), .long], help: ArgumentHelp("Working directory in the container.", valueName: "path"))
     var workdir: String?
 
-    @Option(help: ArgumentHelp("Host name in the container.", valueName: "name"))
-    package var hostname: String?
+    @Option("Host name in the container.", valueName: "name") package var hostname: String?
 
-    @Option(
-        help: ArgumentHelp("Override the image's entrypoint; repeat the flag for each argument.", valueName: "word"))
+    @Option("Override the image's entrypoint; repeat the flag for each argument.", valueName: "word")
     package var entrypoint: [String] = []
 
     @Option(
@@ -125,19 +107,15 @@ package struct ServiceOptions: ParsableArguments {
     @Flag(help: "Mount the container's root file system read-only.")
     package var readOnly = false
 
-    @Option(help: ArgumentHelp("Add a Linux capability; repeatable.", valueName: "capability"))
-    var capAdd: [String] = []
+    @Option("Add a Linux capability; repeatable.", valueName: "capability") var capAdd: [String] = []
 
-    @Option(help: ArgumentHelp("Drop a Linux capability, or `all`; repeatable.", valueName: "capability"))
-    var capDrop: [String] = []
+    @Option("Drop a Linux capability, or `all`; repeatable.", valueName: "capability") var capDrop: [String] = []
 
     @Flag(help: "Prevent processes in the container from gaining privileges, such as through sudo.")
     var noNewPrivileges = false
 
     @Option(
-        help: ArgumentHelp(
-            "Signal that stops the container, by name or number (default: the image's stop signal).",
-            valueName: "signal"))
+        "Signal that stops the container, by name or number (default: the image's stop signal).", valueName: "signal")
     package var stopSignal: String?
 
     @Option(
@@ -147,9 +125,7 @@ package struct ServiceOptions: ParsableArguments {
     )
     var reloadSignal: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Time to wait for the container to stop before killing it (default: 10s).", valueName: "duration"))
+    @Option("Time to wait for the container to stop before killing it (default: 10s).", valueName: "duration")
     var stopTimeout: String?
 
     @Option(
@@ -158,10 +134,7 @@ package struct ServiceOptions: ParsableArguments {
                 + "addresses (dnsrr).", valueName: "mode"))
     var endpointMode: EndpointMode?
 
-    @Option(
-        help: ArgumentHelp(
-            "Load balancing of connections: round robin (default), random, or by client address.",
-            valueName: "mode"))
+    @Option("Load balancing of connections: round robin (default), random, or by client address.", valueName: "mode")
     package var balance: BalanceMode?
 
     package init() {}

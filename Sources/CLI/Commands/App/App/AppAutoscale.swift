@@ -33,40 +33,25 @@ struct AppAutoscale: AsyncParsableCommand {
         "app autoscale worker --max 9 --command 'redis-cli -h q llen jobs' --per-replica 10", "app autoscale web --off")
 
     @OptionGroup var app: AppNameArgument
-    @Option(help: ArgumentHelp("Minimum number of replicas (default: 1); 0 scales to zero when idle.", valueName: "n"))
-    var min: Int?
-    @Option(help: ArgumentHelp("Maximum number of replicas.", valueName: "n"))
-    var max: Int?
+    @Option("Minimum number of replicas (default: 1); 0 scales to zero when idle.", valueName: "n") var min: Int?
+    @Option("Maximum number of replicas.", valueName: "n") var max: Int?
     @Option(
-        help: ArgumentHelp(
-            "Target CPU usage per replica, as a percentage of its CPU limit, or of one core if it has no limit.",
-            valueName: "percent"))
+        "Target CPU usage per replica, as a percentage of its CPU limit, or of one core if it has no limit.", valueName: "percent")
     var cpu: Int?
-    @Option(
-        help: ArgumentHelp(
-            "Target memory usage per replica, as a percentage of its memory limit.", valueName: "percent"))
+    @Option("Target memory usage per replica, as a percentage of its memory limit.", valueName: "percent")
     var memory: Int?
-    @Option(help: ArgumentHelp("Target requests per second per replica, counted on the app's domains.", valueName: "n"))
-    var requests: Int?
+    @Option("Target requests per second per replica, counted on the app's domains.", valueName: "n") var requests: Int?
     @Option(help: "Scale on a custom metric: the number in the last line of this command's output.")
     var command: String?
-    @Option(help: ArgumentHelp("Target value of the --command metric per replica.", valueName: "n"))
-    var perReplica: Int?
-    @Option(
-        help: ArgumentHelp(
-            "Service in whose container --command runs (default: the scaled service).", valueName: "name")
-    )
+    @Option("Target value of the --command metric per replica.", valueName: "n") var perReplica: Int?
+    @Option("Service in whose container --command runs (default: the scaled service).", valueName: "name")
     var commandIn: String?
-    @Option(
-        help: ArgumentHelp(
-            "Scale to zero after this time without a request; needs --min 0 (default: 10m).", valueName: "time"))
+    @Option("Scale to zero after this time without a request; needs --min 0 (default: 10m).", valueName: "time")
     var idle: String?
     @Flag(help: "Turn off autoscaling and keep the current replica count.")
     var off = false
     @Option(
-        help: ArgumentHelp(
-            "Service to autoscale, same as APP/SERVICE (default: the only service, or the one with the app's name).",
-            valueName: "name"))
+        "Service to autoscale, same as APP/SERVICE (default: the only service, or the one with the app's name).", valueName: "name")
     var service: String?
     @OptionGroup var global: GlobalOptions
     @OptionGroup var dry: DryRunOption

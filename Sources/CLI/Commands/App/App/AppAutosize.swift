@@ -26,21 +26,14 @@ struct AppAutosize: AsyncParsableCommand {
         "app autosize web --off")
 
     @OptionGroup var app: AppNameArgument
-    @Option(help: ArgumentHelp("Lowest CPU limit per replica (default: 0.05).", valueName: "cores"))
-    var minCpu: String?
-    @Option(help: ArgumentHelp("Highest CPU limit per replica (default: the largest node).", valueName: "cores"))
-    var maxCpu: String?
-    @Option(help: ArgumentHelp("Lowest memory limit per replica (default: 32m).", valueName: "size"))
-    var minMemory: String?
-    @Option(help: ArgumentHelp("Highest memory limit per replica (default: the largest node).", valueName: "size"))
-    var maxMemory: String?
-    @Option(help: ArgumentHelp("How far back metrics count, from 1m to 30d (default: 24h).", valueName: "time"))
-    var window: String?
+    @Option("Lowest CPU limit per replica (default: 0.05).", valueName: "cores") var minCpu: String?
+    @Option("Highest CPU limit per replica (default: the largest node).", valueName: "cores") var maxCpu: String?
+    @Option("Lowest memory limit per replica (default: 32m).", valueName: "size") var minMemory: String?
+    @Option("Highest memory limit per replica (default: the largest node).", valueName: "size") var maxMemory: String?
+    @Option("How far back metrics count, from 1m to 30d (default: 24h).", valueName: "time") var window: String?
     @Flag(help: "Turn off vertical autoscaling and keep the current size.")
     var off: Bool = false
-    @Option(
-        help: ArgumentHelp(
-            "Service to size (default: the only service, or the one with the app's name).", valueName: "name"))
+    @Option("Service to size (default: the only service, or the one with the app's name).", valueName: "name")
     var service: String?
     @OptionGroup var global: GlobalOptions
     @OptionGroup var dry: DryRunOption

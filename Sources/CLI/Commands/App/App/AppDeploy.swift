@@ -33,17 +33,14 @@ package struct AppDeploy: AsyncParsableCommand {
         help: "Deploy a Compose file, like `hivemind up`; later files override earlier ones.",
         completion: .file(extensions: ["yaml", "yml"]))
     var file: [String] = []
-    @Option(help: ArgumentHelp("Enable a profile of the Compose file; repeatable.", valueName: "name"))
-    var profile: [String] = []
+    @Option("Enable a profile of the Compose file; repeatable.", valueName: "name") var profile: [String] = []
     @OptionGroup(title: "Service options") package var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
     @OptionGroup(title: "Service options") package var health: HealthOptions
     @OptionGroup(title: "Rollout options") var update: UpdateOptions
     @OptionGroup(title: "Advanced options") var container: ContainerFlags
     @Option(
-        help: ArgumentHelp(
-            "Route a domain, or a host below the cluster domain, to the app; repeatable. An existing route is not changed.",
-            valueName: "domain[/path]"))
+        "Route a domain, or a host below the cluster domain, to the app; repeatable. An existing route is not changed.", valueName: "domain[/path]")
     var domain: [String] = []
     @OptionGroup var route: RouteOption
     @Flag(
@@ -52,8 +49,7 @@ package struct AppDeploy: AsyncParsableCommand {
     var yes = false
     @Flag(help: "Show the changes without applying them, like `hivemind app plan`.")
     var dryRun = false
-    @Option(help: ArgumentHelp("Apply this plan from `hivemind app plan`; fail if it is out of date.", valueName: "id"))
-    var plan: String?
+    @Option("Apply this plan from `hivemind app plan`; fail if it is out of date.", valueName: "id") var plan: String?
     @OptionGroup var wait: WaitOptions
     @OptionGroup package var global: GlobalOptions
     @OptionGroup package var scope: NamespaceOption

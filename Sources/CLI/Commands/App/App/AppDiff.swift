@@ -16,10 +16,8 @@ struct AppDiff: AsyncParsableCommand {
         examples: "app diff web", "app diff web --release 2 --to 5")
 
     @OptionGroup var app: AppNameArgument
-    @Option(help: ArgumentHelp("Release to compare from (default: the release before --to).", valueName: "n"))
-    var release: Int?
-    @Option(help: ArgumentHelp("Release to compare to (default: the current release).", valueName: "n"))
-    var to: Int?
+    @Option("Release to compare from (default: the release before --to).", valueName: "n") var release: Int?
+    @Option("Release to compare to (default: the current release).", valueName: "n") var to: Int?
     @Flag(help: "Show the values of environment variables.") var showEnv = false
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption

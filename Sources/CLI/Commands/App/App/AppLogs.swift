@@ -24,22 +24,16 @@ struct AppLogs: AsyncParsableCommand {
         name: [.customShort("n"), .long],
         help: ArgumentHelp("Number of lines to show from the end of each task's log, or `all`.", valueName: "lines"))
     var tail: TailCount?
-    @Option(help: ArgumentHelp("Show logs since this time: 10m, 2h, or an RFC 3339 timestamp.", valueName: "when"))
-    var since: String?
-    @Option(help: ArgumentHelp("Show logs until this time: 10m, 2h, or an RFC 3339 timestamp.", valueName: "when"))
-    var until: String?
+    @Option("Show logs since this time: 10m, 2h, or an RFC 3339 timestamp.", valueName: "when") var since: String?
+    @Option("Show logs until this time: 10m, 2h, or an RFC 3339 timestamp.", valueName: "when") var until: String?
     @Flag(
         name: [.customShort("p"), .long], help: "Show the logs of the previous container, from before the last restart."
     )
     var previous = false
-    @Option(
-        help: ArgumentHelp(
-            "Show only lines that match this regular expression; prefix it with (?i) to ignore case.", valueName: "re"))
+    @Option("Show only lines that match this regular expression; prefix it with (?i) to ignore case.", valueName: "re")
     var grep: String?
-    @Option(help: ArgumentHelp("Show only the logs of this service.", valueName: "name"))
-    var service: String?
-    @Option(help: ArgumentHelp("Show only the logs of this task (ID or ID prefix).", valueName: "id"))
-    var task: String?
+    @Option("Show only the logs of this service.", valueName: "name") var service: String?
+    @Option("Show only the logs of this task (ID or ID prefix).", valueName: "id") var task: String?
     @Flag(name: [.customShort("t"), .long], help: "Show timestamps.")
     var timestamps = false
     @OptionGroup var global: GlobalOptions

@@ -34,18 +34,15 @@ struct AppPlan: AsyncParsableCommand {
             "Compose file, or - for standard input; later files override earlier ones.", valueName: "file"),
         completion: .file(extensions: ["yaml", "yml"]))
     var file: [String] = []
-    @Option(help: ArgumentHelp("Enable a profile of the Compose file; repeatable.", valueName: "name"))
-    var profile: [String] = []
-    @Option(help: ArgumentHelp("App name for the Compose project.", valueName: "name"))
-    var projectName: String?
+    @Option("Enable a profile of the Compose file; repeatable.", valueName: "name") var profile: [String] = []
+    @Option("App name for the Compose project.", valueName: "name") var projectName: String?
     @OptionGroup var environment: EnvironmentOption
     @OptionGroup(title: "Service options") var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
     @OptionGroup(title: "Service options") var health: HealthOptions
     @OptionGroup(title: "Rollout options") var update: UpdateOptions
     @OptionGroup(title: "Advanced options") var container: ContainerFlags
-    @Option(help: ArgumentHelp("Route a domain to the app; repeatable.", valueName: "domain[/path]"))
-    var domain: [String] = []
+    @Option("Route a domain to the app; repeatable.", valueName: "domain[/path]") var domain: [String] = []
     @OptionGroup var route: RouteOption
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption

@@ -21,8 +21,7 @@ struct AppRecommend: AsyncParsableCommand {
         examples: "app recommend web", "app recommend shop --service db --window 7d")
 
     @OptionGroup var app: AppNameArgument
-    @Option(help: ArgumentHelp("Show only this service.", valueName: "name"))
-    var service: String?
+    @Option("Show only this service.", valueName: "name") var service: String?
     @Option(
         name: [.long, .customLong("since")],
         help: ArgumentHelp(

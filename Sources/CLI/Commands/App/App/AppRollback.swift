@@ -21,8 +21,7 @@ package struct AppRollback: AsyncParsableCommand {
         examples: "app rollback web", "app rollback web --to 3")
 
     @OptionGroup package var apps: AppNamesArgument
-    @Option(help: ArgumentHelp("Release number to roll back to; see `hivemind app history`.", valueName: "release"))
-    var to: Int?
+    @Option("Release number to roll back to; see `hivemind app history`.", valueName: "release") var to: Int?
     @Flag(name: .yes, help: "Do not ask for confirmation before putting data at risk.")
     var yes: Bool = false
     @OptionGroup var wait: WaitOptions

@@ -20,13 +20,9 @@ struct AppScale: AsyncParsableCommand {
     @OptionGroup var app: AppNameArgument
     @Argument(help: ArgumentHelp("Number of replicas, 0 to 1000 (or use NAME=N or --replicas).", valueName: "n"))
     var count: String?
-    @Option(help: ArgumentHelp("Number of replicas, 0 to 1000.", valueName: "n"))
-    var replicas: Int?
+    @Option("Number of replicas, 0 to 1000.", valueName: "n") var replicas: Int?
     @Option(
-        help: ArgumentHelp(
-            "Service to scale, same as APP/SERVICE (default: the only service, or the one with the app's name).",
-            valueName: "name"
-        ))
+        "Service to scale, same as APP/SERVICE (default: the only service, or the one with the app's name).", valueName: "name")
     var service: String?
     @Flag(name: .yes, help: "Do not ask for confirmation before putting data at risk.")
     var yes = false

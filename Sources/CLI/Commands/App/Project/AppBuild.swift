@@ -22,7 +22,7 @@ struct AppBuild: AsyncParsableCommand {
     @OptionGroup(title: "Compose file") var project: ProjectOptions
     @Argument(help: "Services to build (default: all). You can name them without a directory.")
     var services: [String] = []
-    @Option(help: ArgumentHelp("Set a build argument (ARG) of the Dockerfiles; repeatable.", valueName: "name[=value]"))
+    @Option("Set a build argument (ARG) of the Dockerfiles; repeatable.", valueName: "name[=value]")
     var buildArg: [String] = []
     @Flag(help: "Do not use the build cache.")
     var noCache = false

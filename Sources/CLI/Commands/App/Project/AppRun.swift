@@ -41,8 +41,7 @@ struct AppRun: AsyncParsableCommand {
     @Option(
         name: [.customShort("w"), .long], help: ArgumentHelp("Working directory in the container.", valueName: "path"))
     var workdir: String?
-    @Option(help: ArgumentHelp("Override the service's entrypoint; may include arguments.", valueName: "words"))
-    var entrypoint: String?
+    @Option("Override the service's entrypoint; may include arguments.", valueName: "words") var entrypoint: String?
     @Option(
         name: [.customShort("v"), .long],
         help: ArgumentHelp("Mount an additional volume or host path; repeatable.", valueName: "source:/path[:ro]"))
@@ -61,9 +60,7 @@ struct AppRun: AsyncParsableCommand {
     var detach = false
     @Flag(help: "Build the service's image first (default).")
     var build = false
-    @Option(
-        help: ArgumentHelp(
-            "App name for the one-off container (default: derived from the service name).", valueName: "name"))
+    @Option("App name for the one-off container (default: derived from the service name).", valueName: "name")
     var name: String?
     /// As it is anyway.
     @Flag(name: [.customShort("i"), .long], help: .hidden) var interactive = false

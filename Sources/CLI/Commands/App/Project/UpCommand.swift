@@ -47,8 +47,7 @@ package struct UpCommand: AsyncParsableCommand {
     var services: [String] = []
     @Flag(help: "Show what would change or be rejected, without changing anything.")
     var dryRun = false
-    @Option(help: ArgumentHelp("Apply this plan from `hivemind app plan`; fail if it is out of date.", valueName: "id"))
-    var plan: String?
+    @Option("Apply this plan from `hivemind app plan`; fail if it is out of date.", valueName: "id") var plan: String?
     @Flag(
         name: .yes,
         help: "Do not ask for confirmation before replacing an app that was not deployed from this file.")
@@ -57,28 +56,23 @@ package struct UpCommand: AsyncParsableCommand {
     var build = false
     @Flag(help: "Build nothing; services keep the images that they run.")
     var noBuild = false
-    @Option(help: ArgumentHelp("Build nothing; deploy the images that run in this environment.", valueName: "name"))
-    var imagesFrom: String?
+    @Option("Build nothing; deploy the images that run in this environment.", valueName: "name") var imagesFrom: String?
     @Option(
         help: ArgumentHelp("Read the project from a tar archive, or - for standard input.", valueName: "file"),
         completion: .file())
     var archive: String?
     @Option(
-        help: ArgumentHelp(
-            "Route a domain, or a host below the cluster domain, to a service until `route rm` or `down`; repeatable.",
-            valueName: "domain[=service[:port]]"))
+        "Route a domain, or a host below the cluster domain, to a service until `route rm` or `down`; repeatable.", valueName: "domain[=service[:port]]")
     var domain: [String] = []
     @OptionGroup var route: RouteOption
     @Flag(help: "Do not start or update the dependencies of the named services.")
     var noDeps = false
-    @Option(help: ArgumentHelp("Set the number of replicas of a service; repeatable.", valueName: "service=n"))
-    var scale: [String] = []
+    @Option("Set the number of replicas of a service; repeatable.", valueName: "service=n") var scale: [String] = []
     @Flag(help: "Recreate tasks even if their configuration is unchanged.")
     var forceRecreate = false
     @Flag(name: [.customShort("V"), .long], help: "Create new anonymous volumes instead of reusing the old ones.")
     var renewAnonVolumes = false
-    @Option(help: ArgumentHelp("When to pull images; overrides pull_policy.", valueName: "when"))
-    var pull: PullPolicy?
+    @Option("When to pull images; overrides pull_policy.", valueName: "when") var pull: PullPolicy?
     /// What `docker compose up` needs and this one does anyway.
     @Flag(name: [.customShort("d"), .customLong("detach")], help: .hidden) var detach = false
     @Flag(help: .hidden) var removeOrphans = false

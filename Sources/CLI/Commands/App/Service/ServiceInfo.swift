@@ -11,8 +11,7 @@ struct ServiceInfo: AsyncParsableCommand {
         verb: "info", abstract: "Show a service's image, endpoints, settings and tasks.", example: "service info web")
 
     @OptionGroup var services: NamesArgument
-    @Option(
-        help: ArgumentHelp("App that the service belongs to (default: the app with the same name).", valueName: "name"))
+    @Option("App that the service belongs to (default: the app with the same name).", valueName: "name")
     var app: String?
     @OptionGroup var global: GlobalOptions
     @OptionGroup var read: ReadOption

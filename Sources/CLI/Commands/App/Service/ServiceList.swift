@@ -14,8 +14,7 @@ struct ServiceList: WatchableVerb {
             """,
         examples: "service ls --app web")
 
-    @Option(help: ArgumentHelp("List only the services of this app.", valueName: "name"))
-    var app: String?
+    @Option("List only the services of this app.", valueName: "name") var app: String?
     @Flag(help: "List only external services.")
     var external = false
     @OptionGroup var watch: WatchOption

@@ -29,17 +29,11 @@ struct SourceSet: AsyncParsableCommand {
             """)
 
     @OptionGroup var app: AppNameArgument
-    @Option(
-        help: ArgumentHelp(
-            "URL of the repository (https, http, ssh or git), or its path on the node.", valueName: "url"))
+    @Option("URL of the repository (https, http, ssh or git), or its path on the node.", valueName: "url")
     var git: String?
-    @Option(help: ArgumentHelp("Branch to deploy (default: the repository's default branch).", valueName: "name"))
-    var branch: String?
-    @Option(help: ArgumentHelp("Compose file or its directory in the repository.", valueName: "path"))
-    var path: String?
-    @Option(
-        help: ArgumentHelp("Route a domain to a service; repeatable.", valueName: "domain[=service[:port]]"))
-    var domain: [String] = []
+    @Option("Branch to deploy (default: the repository's default branch).", valueName: "name") var branch: String?
+    @Option("Compose file or its directory in the repository.", valueName: "path") var path: String?
+    @Option("Route a domain to a service; repeatable.", valueName: "domain[=service[:port]]") var domain: [String] = []
     @OptionGroup var route: RouteOption
     @OptionGroup var environment: EnvironmentOption
     @Option(
@@ -51,14 +45,11 @@ struct SourceSet: AsyncParsableCommand {
         help: ArgumentHelp("Set the variables of a local .env file; '' removes all variables.", valueName: "file"),
         completion: .file())
     var envFile: String?
-    @Option(help: ArgumentHelp("Remove a variable, even if the app uses it; repeatable.", valueName: "name"))
-    var envRm: [String] = []
-    @Option(help: ArgumentHelp("Time between two polls (default: 15s).", valueName: "duration"))
-    var every: String?
-    @Option(help: ArgumentHelp("Accept webhooks that are signed with the secret of this name.", valueName: "secret"))
+    @Option("Remove a variable, even if the app uses it; repeatable.", valueName: "name") var envRm: [String] = []
+    @Option("Time between two polls (default: 15s).", valueName: "duration") var every: String?
+    @Option("Accept webhooks that are signed with the secret of this name.", valueName: "secret")
     var webhookSecret: String?
-    @Option(help: ArgumentHelp("Name of a secret with a token, USER:PASSWORD or an SSH key.", valueName: "secret"))
-    var credentials: String?
+    @Option("Name of a secret with a token, USER:PASSWORD or an SSH key.", valueName: "secret") var credentials: String?
     @Option(
         help: ArgumentHelp("The server's SSH host keys (default: trust the first key).", valueName: "file"),
         completion: .file())
@@ -66,26 +57,22 @@ struct SourceSet: AsyncParsableCommand {
     @Option(
         help: ArgumentHelp("PEM file with the git server's CA certificate.", valueName: "file"), completion: .file())
     var caFile: String?
-    @Option(help: ArgumentHelp("Time limit for building and deploying a commit (default: 30m).", valueName: "duration"))
+    @Option("Time limit for building and deploying a commit (default: 30m).", valueName: "duration")
     var deployTimeout: String?
-    @Option(help: ArgumentHelp("Memory limit of a build (default: 2g).", valueName: "size"))
-    var buildMemory: String?
+    @Option("Memory limit of a build (default: 2g).", valueName: "size") var buildMemory: String?
     @Flag(inversion: .prefixedNo, help: "Deploy other branches as previews at APP-BRANCH below the cluster domain.")
     var previews: Bool?
-    @Option(help: ArgumentHelp("Deploy other branches as previews at BRANCH.DOMAIN.", valueName: "domain"))
-    var previewDomain: String?
-    @Option(help: ArgumentHelp("Preview only these branches, such as 'feature/*'; repeatable.", valueName: "pattern"))
+    @Option("Deploy other branches as previews at BRANCH.DOMAIN.", valueName: "domain") var previewDomain: String?
+    @Option("Preview only these branches, such as 'feature/*'; repeatable.", valueName: "pattern")
     var previewBranch: [String] = []
-    @Option(help: ArgumentHelp("Delete a preview this long after its last push (default: 7d).", valueName: "duration"))
+    @Option("Delete a preview this long after its last push (default: 7d).", valueName: "duration")
     var previewTtl: String?
-    @Option(help: ArgumentHelp("Give previews a copy of a secret; repeatable.", valueName: "name[=secret]"))
+    @Option("Give previews a copy of a secret; repeatable.", valueName: "name[=secret]")
     var previewSecret: [String] = []
-    @Option(help: ArgumentHelp("Like --env, for previews.", valueName: "name[=value]"))
-    var previewEnv: [String] = []
+    @Option("Like --env, for previews.", valueName: "name[=value]") var previewEnv: [String] = []
     @Option(help: ArgumentHelp("Like --env-file, for previews.", valueName: "file"), completion: .file())
     var previewEnvFile: String?
-    @Option(help: ArgumentHelp("Like --env-rm, for previews.", valueName: "name"))
-    var previewEnvRm: [String] = []
+    @Option("Like --env-rm, for previews.", valueName: "name") var previewEnvRm: [String] = []
     @OptionGroup var wait: WaitOptions
     @OptionGroup var global: GlobalOptions
     @OptionGroup var dry: DryRunOption

@@ -29,8 +29,7 @@ struct TemplateList: WatchableVerb {
 
     @Argument(help: "Words that the name, description or tags must contain.")
     var words: [String] = []
-    @Option(help: ArgumentHelp("List only the templates of this source.", valueName: "name"))
-    var source: String?
+    @Option("List only the templates of this source.", valueName: "name") var source: String?
     @OptionGroup var watch: WatchOption
     @OptionGroup var global: GlobalOptions
     @OptionGroup var read: ReadOption

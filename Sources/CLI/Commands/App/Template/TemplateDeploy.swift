@@ -30,14 +30,13 @@ struct TemplateDeploy: AsyncParsableCommand {
         name: [.customShort("e"), .long],
         help: ArgumentHelp("Set a variable of the template; repeatable.", valueName: "name[=value]"))
     var env: [String] = []
-    @Option(help: ArgumentHelp("Time for a new container to become healthy (default: 4m).", valueName: "duration"))
+    @Option("Time for a new container to become healthy (default: 4m).", valueName: "duration")
     var healthStartPeriod: String?
     @Flag(help: "Replace an app that does not come from this template.")
     var replace: Bool = false
     @Flag(help: "Show the plan, without changing anything.")
     var dryRun: Bool = false
-    @Option(help: ArgumentHelp("Deploy only if this plan still holds.", valueName: "id"))
-    var plan: String?
+    @Option("Deploy only if this plan still holds.", valueName: "id") var plan: String?
     @Flag(name: .yes, help: "Do not ask before granting privileges or removing something.")
     var yes: Bool = false
     @OptionGroup var wait: WaitOptions

@@ -62,12 +62,10 @@ struct TemplateSourceAdd: AsyncParsableCommand {
     var name: String
     @Argument(help: "A git URL, an HTTP URL, or a folder or file of this machine.", completion: .file())
     var location: String
-    @Option(help: ArgumentHelp("Branch of the repository (default: its default branch).", valueName: "name"))
-    var branch: String?
+    @Option("Branch of the repository (default: its default branch).", valueName: "name") var branch: String?
     @Option(help: "Folder or file with the templates in the repository.")
     var path: String?
-    @Option(help: ArgumentHelp("Name of a secret with a token, USER:PASSWORD or an SSH key.", valueName: "secret"))
-    var credentials: String?
+    @Option("Name of a secret with a token, USER:PASSWORD or an SSH key.", valueName: "secret") var credentials: String?
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption
 

@@ -60,34 +60,27 @@ struct AuthOIDCSet: AsyncParsableCommand {
             """)
 
     @OptionGroup var source: IssuerOptions
-    @Option(help: ArgumentHelp("ID of the client at the provider.", valueName: "id")) var clientId: String?
+    @Option("ID of the client at the provider.", valueName: "id") var clientId: String?
     @Flag(help: "Read the client secret from standard input.") var clientSecretStdin = false
     @Option(help: ArgumentHelp("Read the client secret from a file.", valueName: "file"), completion: .file())
     var clientSecretFile: String?
     @Flag(help: "Remove the stored client secrets.") var noClientSecret = false
-    @Option(
-        help: ArgumentHelp("ID of the client for `login --sso`, if the provider needs another one.", valueName: "id"))
+    @Option("ID of the client for `login --sso`, if the provider needs another one.", valueName: "id")
     var deviceClientId: String?
     @Option(help: ArgumentHelp("File with the secret of that client.", valueName: "file"), completion: .file())
     var deviceClientSecretFile: String?
     @Flag(help: "Read the secret of that client from standard input.")
     var deviceClientSecretStdin: Bool = false
     @Option(
-        help: ArgumentHelp(
-            "Give the members of a group a role, optionally in one namespace. Can be repeated.",
-            valueName: "group=role[:ns]"))
+        "Give the members of a group a role, optionally in one namespace. Can be repeated.", valueName: "group=role[:ns]")
     var group: [String] = []
     @Option(
         help: "Scope to request besides openid, profile and email. Can be repeated. A list with openid is complete.")
     var scope: [String] = []
-    @Option(
-        help: ArgumentHelp(
-            "Claim with the user's name (default preferred_username, else email, name or sub).", valueName: "claim"))
+    @Option("Claim with the user's name (default preferred_username, else email, name or sub).", valueName: "claim")
     var usernameClaim: String?
-    @Option(help: ArgumentHelp("Claim with the user's groups (default groups).", valueName: "claim"))
-    var groupsClaim: String?
-    @Option(help: ArgumentHelp("Lifetime of a session, at most 24h (default 8h).", valueName: "duration"))
-    var ttl: String?
+    @Option("Claim with the user's groups (default groups).", valueName: "claim") var groupsClaim: String?
+    @Option("Lifetime of a session, at most 24h (default 8h).", valueName: "duration") var ttl: String?
     @Flag(help: "Remove the provider and end its sessions. API tokens and trust rules stay.") var off: Bool = false
     @Flag(name: .yes, help: "With --off, do not ask for confirmation.") var yes: Bool = false
     @OptionGroup var global: GlobalOptions

@@ -33,14 +33,11 @@ struct AuthTokenCreate: AsyncParsableCommand {
         String?
     @Option(help: "Role of the token: viewer, operator or admin (default: viewer).")
     var role: String?
-    @Option(help: ArgumentHelp("Restrict the token to one namespace (default: all namespaces).", valueName: "ns"))
-    var namespace: String?
-    @Option(
-        help: ArgumentHelp("Permissions to remove from the token: exec, secret, forward.", valueName: "permissions"))
+    @Option("Restrict the token to one namespace (default: all namespaces).", valueName: "ns") var namespace: String?
+    @Option("Permissions to remove from the token: exec, secret, forward.", valueName: "permissions")
     var without: String?
-    @Option(help: ArgumentHelp("Time until the token expires (default: 90d).", valueName: "duration")) var ttl: String?
-    @Option(help: ArgumentHelp("Rotate the token's secret this often (default: never).", valueName: "duration"))
-    var rotate: String?
+    @Option("Time until the token expires (default: 90d).", valueName: "duration") var ttl: String?
+    @Option("Rotate the token's secret this often (default: never).", valueName: "duration") var rotate: String?
     @OptionGroup var global: GlobalOptions
 
     func run() async throws {

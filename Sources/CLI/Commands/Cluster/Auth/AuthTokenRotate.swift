@@ -21,8 +21,7 @@ struct AuthTokenRotate: AsyncParsableCommand {
 
     @Argument(help: "Token ID, as shown by `auth token ls`.", completion: .custom(completeNames))
     var id: String?
-    @Option(help: ArgumentHelp("How long the previous token keeps working (default: 1h).", valueName: "duration"))
-    var grace: String?
+    @Option("How long the previous token keeps working (default: 1h).", valueName: "duration") var grace: String?
     @OptionGroup var global: GlobalOptions
 
     func run() async throws {

@@ -32,17 +32,14 @@ struct AuthTrustSet: AsyncParsableCommand {
     @OptionGroup var source: IssuerOptions
     @Option(help: ArgumentHelp("Required `aud` claim. Use a different one for each cluster.", valueName: "text"))
     var audience: String
-    @Option(help: ArgumentHelp("Pattern for the `sub` claim.", valueName: "pattern")) var subject: String?
-    @Option(help: ArgumentHelp("Pattern for another claim. Can be repeated.", valueName: "name=pattern"))
-    var claim: [String] = []
+    @Option("Pattern for the `sub` claim.", valueName: "pattern") var subject: String?
+    @Option("Pattern for another claim. Can be repeated.", valueName: "name=pattern") var claim: [String] = []
     @Option(help: "Role of the token: viewer, operator or admin.")
     var role: String = "viewer"
-    @Option(help: ArgumentHelp("Limit the token to this namespace.", valueName: "ns")) var namespace: String?
-    @Option(
-        help: ArgumentHelp("Remove a permission: exec, secret or forward. Can be repeated.", valueName: "permission"))
+    @Option("Limit the token to this namespace.", valueName: "ns") var namespace: String?
+    @Option("Remove a permission: exec, secret or forward. Can be repeated.", valueName: "permission")
     var without: [String] = []
-    @Option(help: ArgumentHelp("Lifetime of the token, at most 12h (default 15m).", valueName: "duration"))
-    var ttl: String?
+    @Option("Lifetime of the token, at most 12h (default 15m).", valueName: "duration") var ttl: String?
     @OptionGroup var global: GlobalOptions
 
     func run() async throws {

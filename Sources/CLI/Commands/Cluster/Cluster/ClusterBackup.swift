@@ -49,16 +49,12 @@ package struct ClusterBackup: AsyncParsableCommand {
         var to: String?
         @OptionGroup var period: BackupPeriod
         @Option(
-            help: ArgumentHelp(
-                "Number of scheduled backups to keep (default: the last 7, plus 7 daily and 4 weekly).",
-                valueName: "number"))
+            "Number of scheduled backups to keep (default: the last 7, plus 7 daily and 4 weekly).", valueName: "number")
         var keep: Int?
-        @Option(help: ArgumentHelp("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin"))
-        var zone: String?
+        @Option("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin") var zone: String?
         @Flag(help: "With --schedule, also make a complete backup now and wait for it.")
         var now = false
-        @Option(help: ArgumentHelp("Secret that contains the target's access keys.", valueName: "secret"))
-        var credentials: String?
+        @Option("Secret that contains the target's access keys.", valueName: "secret") var credentials: String?
         @Option(
             help: ArgumentHelp(
                 "URL of an S3-compatible service (default: Amazon S3). Use {bucket} if the host name includes the "

@@ -29,16 +29,13 @@ struct ClusterDiscoverySet: AsyncParsableCommand {
 
     @Flag(inversion: .prefixedNo, help: "Answer mDNS queries for _hivemind._tcp.local.")
     var mdns: Bool?
-    @Option(help: ArgumentHelp("Base URL of the instance metadata service.", valueName: "url"))
-    var metadataUrl: String?
-    @Option(help: ArgumentHelp("Format of the metadata service.", valueName: "format"))
-    var metadataFormat: MetadataSource.Format?
+    @Option("Base URL of the instance metadata service.", valueName: "url") var metadataUrl: String?
+    @Option("Format of the metadata service.", valueName: "format") var metadataFormat: MetadataSource.Format?
     @Flag(help: "Stop reading the metadata service. The labels stay.")
     var noMetadata: Bool = false
     @Flag(help: "Turn off both mDNS and the metadata service.")
     var off: Bool = false
-    @Option(help: ArgumentHelp("Set or remove a metadata service for this node only.", valueName: "name"))
-    var node: String?
+    @Option("Set or remove a metadata service for this node only.", valueName: "name") var node: String?
     @Flag(help: "Do not wait until the nodes have applied the settings.")
     var noWait: Bool = false
     @OptionGroup var global: GlobalOptions

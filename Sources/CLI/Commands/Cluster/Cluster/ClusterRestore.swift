@@ -53,18 +53,12 @@ struct ClusterRestore: AsyncParsableCommand {
     @Flag(help: "Read the recovery code from standard input.")
     var recoveryCodeStdin: Bool = false
     @Option(
-        help: ArgumentHelp(
-            "Backup of the state to restore; --dry-run lists them (default: the newest). The data is still the newest.",
-            valueName: "id"))
+        "Backup of the state to restore; --dry-run lists them (default: the newest). The data is still the newest.", valueName: "id")
     var backup: String?
-    @Option(
-        help: ArgumentHelp(
-            "Restore the state and the data as they were at this time; UTC unless it has a zone.", valueName: "time"))
+    @Option("Restore the state and the data as they were at this time; UTC unless it has a zone.", valueName: "time")
     var toTime: String?
-    @Option(help: ArgumentHelp("Restore only this app: a deleted one, or a copy.", valueName: "name"))
-    var app: String?
-    @Option(help: ArgumentHelp("Namespace for the copy of the app.", valueName: "ns"))
-    var intoNamespace: String?
+    @Option("Restore only this app: a deleted one, or a copy.", valueName: "name") var app: String?
+    @Option("Namespace for the copy of the app.", valueName: "ns") var intoNamespace: String?
     @Flag(help: "Restore although the old cluster seems to be running.")
     var force: Bool = false
     @Flag(help: "Check the backup and show what would be restored, without changing anything.")
@@ -77,8 +71,7 @@ struct ClusterRestore: AsyncParsableCommand {
 
     /// Unlike other verbs, this one may run on a cluster that has no secrets yet.
     struct Bucket: ParsableArguments {
-        @Option(help: ArgumentHelp("Secret of this cluster that contains the target's keys.", valueName: "secret"))
-        var credentials: String?
+        @Option("Secret of this cluster that contains the target's keys.", valueName: "secret") var credentials: String?
         @Option(
             help: ArgumentHelp(
                 "File with the target's keys, such as ~/.aws/credentials, or - for standard input.", valueName: "file"),
@@ -86,10 +79,7 @@ struct ClusterRestore: AsyncParsableCommand {
         var credentialsFile: String?
         @Flag(help: "Read the target's keys from standard input.")
         var credentialsStdin: Bool = false
-        @Option(
-            help: ArgumentHelp(
-                "URL of an S3-compatible service such as MinIO, Ceph, R2 or B2 (default: Amazon S3).", valueName: "URL")
-        )
+        @Option("URL of an S3-compatible service such as MinIO, Ceph, R2 or B2 (default: Amazon S3).", valueName: "URL")
         var endpoint: String?
         @Option(help: "Region of the bucket (default: us-east-1).")
         var region: String?
@@ -99,8 +89,7 @@ struct ClusterRestore: AsyncParsableCommand {
     struct Wait: ParsableArguments {
         @Flag(help: "Return when the state is restored, without waiting for the data.")
         var noWait: Bool = false
-        @Option(help: ArgumentHelp("Stop waiting after this time (default: no limit).", valueName: "duration"))
-        var timeout: String?
+        @Option("Stop waiting after this time (default: no limit).", valueName: "duration") var timeout: String?
     }
 
     private static let inputBytesMax: Int = 16 << 10

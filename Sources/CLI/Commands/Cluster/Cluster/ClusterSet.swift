@@ -33,12 +33,9 @@ struct ClusterSet: AsyncParsableCommand {
         "cluster set --encrypt", "cluster set --down-after 30s", "cluster set --overlay-port 4790")
 
     @Option(
-        help: ArgumentHelp(
-            "Time that a node may be unreachable before its tasks are replaced, from 3s to 1h (default: 5s).",
-            valueName: "duration"))
+        "Time that a node may be unreachable before its tasks are replaced, from 3s to 1h (default: 5s).", valueName: "duration")
     var downAfter: String?
-    @Option(help: ArgumentHelp("UDP port for container traffic between nodes (default: 4789).", valueName: "port"))
-    var overlayPort: Int?
+    @Option("UDP port for container traffic between nodes (default: 4789).", valueName: "port") var overlayPort: Int?
     @Flag(help: "Encrypt container traffic between nodes.")
     var encrypt: Bool = false
     @Flag(help: "Return once encryption has started, without waiting for it.")

@@ -14,18 +14,14 @@ struct DiscoverOptions: ParsableArguments {
     @Flag(help: "Find the cluster by DNS SRV or mDNS, and ignore the addresses in the token.")
     var discover: Bool = false
     @Option(
-        help: ArgumentHelp(
-            "Look up the SRV record _hivemind._tcp.DOMAIN (default: this machine's search domains).",
-            valueName: "domain"))
+        "Look up the SRV record _hivemind._tcp.DOMAIN (default: this machine's search domains).", valueName: "domain")
     var discoverDomain: String?
-    @Option(help: ArgumentHelp("Use only this method (default: both, or srv with a domain).", valueName: "method"))
+    @Option("Use only this method (default: both, or srv with a domain).", valueName: "method")
     var discoverMethod: DiscoverRequest.Method?
-    @Option(help: ArgumentHelp("Keep searching for this long (default: 10s).", valueName: "duration"))
-    var discoverTimeout: String?
-    @Option(help: ArgumentHelp("DNS server for the SRV record (default: this machine's).", valueName: "address[:port]"))
+    @Option("Keep searching for this long (default: 10s).", valueName: "duration") var discoverTimeout: String?
+    @Option("DNS server for the SRV record (default: this machine's).", valueName: "address[:port]")
     var dnsServer: String?
-    @Option(help: ArgumentHelp("Join only this cluster, if several have the token's CA.", valueName: "id"))
-    var clusterId: String?
+    @Option("Join only this cluster, if several have the token's CA.", valueName: "id") var clusterId: String?
 
     /// - Returns: the token with the discovered addresses in place of its own; unchanged without `--discover`.
     func token(_ text: String, _ client: Client, _ output: Output) async throws -> String {

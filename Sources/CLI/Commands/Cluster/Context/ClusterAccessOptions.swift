@@ -9,13 +9,9 @@ internal import Parse
 /// Where a cluster is and how it is known.
 struct ClusterAccessOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            "API address of a node, as host:4483. Repeat to add more addresses, which are tried in order.",
-            valueName: "addr"))
+        "API address of a node, as host:4483. Repeat to add more addresses, which are tried in order.", valueName: "addr")
     var address: [String] = []
-    @Option(
-        help: ArgumentHelp(
-            "Digest of the cluster's CA certificate, as printed by `auth token create`.", valueName: "hex"))
+    @Option("Digest of the cluster's CA certificate, as printed by `auth token create`.", valueName: "hex")
     var caDigest: String?
     @Option(
         name: .customLong("ca-file"),
@@ -24,12 +20,9 @@ struct ClusterAccessOptions: ParsableArguments {
         completion: .file())
     var ca: String?
     @OptionGroup var token: TokenOptions
-    @Option(
-        help: ArgumentHelp(
-            "Connect to a node over SSH, without a token or an open port.", valueName: "user@host[:port]"))
+    @Option("Connect to a node over SSH, without a token or an open port.", valueName: "user@host[:port]")
     var ssh: String?
-    @Option(help: ArgumentHelp("Namespace of commands that specify none.", valueName: "ns"))
-    var namespace: String?
+    @Option("Namespace of commands that specify none.", valueName: "ns") var namespace: String?
     @OptionGroup(title: "Single sign-on") var signOn: SignOnOptions
 
     /// Single sign-on without an address renews the session of a saved context.

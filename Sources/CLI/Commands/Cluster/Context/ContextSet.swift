@@ -15,8 +15,7 @@ struct ContextSet: AsyncParsableCommand {
 
     @Argument(help: "Name of the context.") var name: String?
     @Flag(help: "Change the current context.") var current: Bool = false
-    @Option(help: ArgumentHelp("Namespace of commands that specify none; empty for no default.", valueName: "ns"))
-    var namespace: String?
+    @Option("Namespace of commands that specify none; empty for no default.", valueName: "ns") var namespace: String?
     @OptionGroup var credential: TokenOptions
     @OptionGroup(title: "Common") var shown: ShowOptions
 

@@ -20,8 +20,7 @@ package struct LoginCommand: AsyncParsableCommand {
         "login --address 10.0.0.1:4483 --sso",
         "login --address 10.0.0.1:4483 --ca-digest 3f… --oidc-token-env ID_TOKEN")
 
-    @Option(help: ArgumentHelp("Name of the context to create (default `default`).", valueName: "name"))
-    package var name: String?
+    @Option("Name of the context to create (default `default`).", valueName: "name") package var name: String?
     @OptionGroup var access: ClusterAccessOptions
     @OptionGroup(title: "Common") var shown: ShowOptions
 

@@ -16,10 +16,8 @@ struct SignOnOptions: ParsableArguments {
     @Flag(help: "Exchange the OIDC token of a CI job, read from standard input.") var oidcTokenStdin = false
     @Option(help: ArgumentHelp("Exchange the OIDC token in this file.", valueName: "file"), completion: .file())
     var oidcTokenFile: String?
-    @Option(help: ArgumentHelp("Exchange the OIDC token in this environment variable.", valueName: "name"))
-    var oidcTokenEnv: String?
-    @Option(help: ArgumentHelp("Trust rule to use, if several match the OIDC token.", valueName: "name"))
-    var trustRule: String?
+    @Option("Exchange the OIDC token in this environment variable.", valueName: "name") var oidcTokenEnv: String?
+    @Option("Trust rule to use, if several match the OIDC token.", valueName: "name") var trustRule: String?
 
     private var chosenCount: Int { [sso, oidcTokenStdin, oidcTokenFile != nil, oidcTokenEnv != nil].count { $0 } }
     var isChosen: Bool { chosenCount > 0 }

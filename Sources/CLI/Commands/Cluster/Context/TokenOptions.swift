@@ -8,9 +8,7 @@ internal import Parse
 
 /// The flags that give the API token of a context.
 struct TokenOptions: ParsableArguments {
-    @Option(
-        help: ArgumentHelp(
-            "API token. Other users of this machine can see it while the command runs.", valueName: "hm_…"))
+    @Option("API token. Other users of this machine can see it while the command runs.", valueName: "hm_…")
     var token: String?
     @Flag(help: "Read the token from standard input.") var tokenStdin: Bool = false
     @Option(help: ArgumentHelp("Read the token from a file.", valueName: "file"), completion: .file())

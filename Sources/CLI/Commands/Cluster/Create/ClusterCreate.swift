@@ -35,17 +35,14 @@ struct ClusterCreate: AsyncParsableCommand {
     @Flag(help: "Let the nodes answer DNS queries for the domain, so that visitors avoid a failed node.")
     var serveDns: Bool = false
     @Option(
-        help: ArgumentHelp(
-            "Request certificates with this contact address. This accepts the CA's terms of service.",
-            valueName: "address"))
+        "Request certificates with this contact address. This accepts the CA's terms of service.", valueName: "address")
     var email: String?
     @Flag(help: "Do not encrypt container traffic between nodes. The servers then need no WireGuard.")
     var noEncrypt: Bool = false
     @Flag(help: "Check the servers and print the plan without changing anything.")
     var dryRun: Bool = false
     @OptionGroup var packages: PackageOptions
-    @Option(help: ArgumentHelp("ACME directory URL of another CA (default: Let's Encrypt).", valueName: "url"))
-    var acmeDirectory: String?
+    @Option("ACME directory URL of another CA (default: Let's Encrypt).", valueName: "url") var acmeDirectory: String?
     @Option(
         help: ArgumentHelp("PEM file with the CA certificate that verifies a private ACME server.", valueName: "file"),
         completion: .file())
@@ -57,8 +54,7 @@ struct ClusterCreate: AsyncParsableCommand {
             valueName: "addr"))
     var advertise: [String] = []
     @OptionGroup var ports: PortOptions
-    @Option(help: ArgumentHelp("Name of the context to save (default: the domain).", valueName: "name"))
-    var context: String?
+    @Option("Name of the context to save (default: the domain).", valueName: "name") var context: String?
     @OptionGroup(title: "Common") var shown: ShowOptions
 
     func validate() throws {

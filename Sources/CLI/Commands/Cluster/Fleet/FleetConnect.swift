@@ -35,9 +35,8 @@ struct FleetConnect: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Read that token from a file.", valueName: "file"), completion: .file())
     var tokenFile: String?
     @Option(help: "Role that the hub's commands run with.") var role: Role = .viewer
-    @Option(help: ArgumentHelp("Limit the hub to this namespace.", valueName: "ns")) var namespace: String?
-    @Option(help: ArgumentHelp("Label of this cluster in the hub. Can be repeated.", valueName: "key=value"))
-    var label: [String] = []
+    @Option("Limit the hub to this namespace.", valueName: "ns") var namespace: String?
+    @Option("Label of this cluster in the hub. Can be repeated.", valueName: "key=value") var label: [String] = []
     @Option(
         name: .customLong("ca-file"),
         help: ArgumentHelp("CA certificate to trust for the hub, in PEM format.", valueName: "file"))

@@ -27,8 +27,7 @@ struct NodeSetAddress: AsyncParsableCommand {
         help: ArgumentHelp(
             "The new IPv4 address, optionally preceded by the name of this node.", valueName: "address"))
     var words: [String]
-    @Option(
-        help: ArgumentHelp("New address of another node that has also moved; repeatable.", valueName: "name=address"))
+    @Option("New address of another node that has also moved; repeatable.", valueName: "name=address")
     var peer: [String] = []
     @Flag(help: "Change the address even if other nodes cannot confirm it, or another node had it before.")
     var force = false

@@ -27,18 +27,12 @@ struct QuotaSet: AsyncParsableCommand {
         "quota set team --configs 500 --config-size 16Mi --routes 20", "quota set team --cpus 12 --reset")
 
     @OptionGroup var quota: QuotaArgument
-    @Option(
-        help: ArgumentHelp(
-            "Total CPU cores that the namespace's tasks may reserve, such as 8 or 500m.", valueName: "cores"))
+    @Option("Total CPU cores that the namespace's tasks may reserve, such as 8 or 500m.", valueName: "cores")
     var cpus: String?
-    @Option(help: ArgumentHelp("Total memory that the namespace's tasks may reserve, such as 16Gi.", valueName: "size"))
-    var memory: String?
-    @Option(help: ArgumentHelp("Maximum number of apps.", valueName: "n"))
-    var apps: Int?
-    @Option(help: ArgumentHelp("Maximum number of tasks that should run, including those of jobs.", valueName: "n"))
-    var tasks: Int?
-    @Option(help: ArgumentHelp("Maximum number of volumes, regardless of their size.", valueName: "n"))
-    var volumes: Int?
+    @Option("Total memory that the namespace's tasks may reserve, such as 16Gi.", valueName: "size") var memory: String?
+    @Option("Maximum number of apps.", valueName: "n") var apps: Int?
+    @Option("Maximum number of tasks that should run, including those of jobs.", valueName: "n") var tasks: Int?
+    @Option("Maximum number of volumes, regardless of their size.", valueName: "n") var volumes: Int?
     @Flag(
         help: "Remove all limits that this command does not specify. Limits on stored objects return to their defaults."
     )

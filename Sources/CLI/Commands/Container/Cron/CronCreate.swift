@@ -28,17 +28,14 @@ struct CronCreate: AsyncParsableCommand {
     @OptionGroup var cron: NameArgument
     @Option(help: ArgumentHelp("Cron expression: minute, hour, day, month, weekday.", valueName: "0 3 * * *"))
     var schedule: String
-    @Option(help: ArgumentHelp("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin"))
-    var zone: String?
+    @Option("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin") var zone: String?
     @Option(
         help: """
             Action when a run is due and the previous job has not finished: skip the run, wait, or replace the \
             previous job (default: skip).
             """)
     var overlap: JobOverlap?
-    @Option(
-        help: ArgumentHelp("Skip a missed run that is older than this (default: no limit).", valueName: "duration"))
-    var window: String?
+    @Option("Skip a missed run that is older than this (default: no limit).", valueName: "duration") var window: String?
     @Flag(help: "Replace the schedule of the same name; settings that you omit are reset.")
     var replace = false
     @OptionGroup(title: "Job options") var options: JobOptions

@@ -24,8 +24,7 @@ struct JobList: WatchableVerb {
     var name: String?
     @Option(help: "Show only the jobs in this state.")
     var state: JobState?
-    @Option(help: ArgumentHelp("Maximum number of jobs to show, newest first (default: all).", valueName: "n"))
-    var limit: Int?
+    @Option("Maximum number of jobs to show, newest first (default: all).", valueName: "n") var limit: Int?
     @OptionGroup var watch: WatchOption
     @OptionGroup var global: GlobalOptions
     @OptionGroup var read: ReadOption

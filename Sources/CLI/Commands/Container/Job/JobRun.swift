@@ -27,18 +27,16 @@ struct JobRun: AsyncParsableCommand {
 
     @OptionGroup var job: NameArgument
     @OptionGroup(title: "Job options") var options: JobOptions
-    @Option(help: ArgumentHelp("Start only after the job with this ID has completed; repeatable.", valueName: "id"))
+    @Option("Start only after the job with this ID has completed; repeatable.", valueName: "id")
     var after: [String] = []
-    @Option(help: ArgumentHelp("When to pull the image (default: missing).", valueName: "when"))
-    var pull: PullPolicy?
+    @Option("When to pull the image (default: missing).", valueName: "when") var pull: PullPolicy?
     @OptionGroup(title: "Service options") var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
     @OptionGroup(title: "Service options") var health: HealthOptions
     @OptionGroup(title: "Advanced options") var container: ContainerFlags
     @Flag(help: "Print the job ID and return immediately.")
     var noWait = false
-    @Option(help: ArgumentHelp("Maximum time to wait for the job (default: no limit).", valueName: "duration"))
-    var timeout: String?
+    @Option("Maximum time to wait for the job (default: no limit).", valueName: "duration") var timeout: String?
     @OptionGroup var global: GlobalOptions
     @OptionGroup var dry: DryRunOption
     @OptionGroup var scope: NamespaceOption

@@ -20,8 +20,7 @@ struct JobWait: AsyncParsableCommand {
             """, aliases: ["watch"])
 
     @OptionGroup var jobs: NamesArgument
-    @Option(help: ArgumentHelp("Maximum time to wait for the job (default: no limit).", valueName: "duration"))
-    var timeout: String?
+    @Option("Maximum time to wait for the job (default: no limit).", valueName: "duration") var timeout: String?
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption
 

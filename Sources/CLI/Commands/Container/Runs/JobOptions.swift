@@ -17,14 +17,10 @@ struct JobOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Number of times to retry a failed job, 0 to 100.", valueName: "n"))
     var retries: Int = 0
     @Option(
-        help: ArgumentHelp(
-            "Delay before the first retry (default: 10s); it doubles with each retry, up to an hour.",
-            valueName: "duration"))
+        "Delay before the first retry (default: 10s); it doubles with each retry, up to an hour.", valueName: "duration")
     var retryPause: String?
-    @Option(help: ArgumentHelp("Fail the job if it runs longer than this.", valueName: "duration"))
-    var deadline: String?
-    @Option(help: ArgumentHelp("Number of copies to run at the same time (default: all --replicas).", valueName: "n"))
-    var parallel: Int?
+    @Option("Fail the job if it runs longer than this.", valueName: "duration") var deadline: String?
+    @Option("Number of copies to run at the same time (default: all --replicas).", valueName: "n") var parallel: Int?
     @Option(help: ArgumentHelp("Queue priority, -100 to 100; higher starts first.", valueName: "n"))
     var priority: Int = 0
     @Flag(help: "If no GPU or other device is free, stop replicas of a served model and use theirs until the job ends.")

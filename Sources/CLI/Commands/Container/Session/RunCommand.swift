@@ -28,8 +28,7 @@ package struct RunCommand: AsyncParsableCommand {
     var tty = false
     @Option(help: "Name of the app to create (default: generated from the image name).")
     package var name: String?
-    @Option(help: ArgumentHelp("When to pull the image (default: always).", valueName: "when"))
-    var pull: PullPolicy?
+    @Option("When to pull the image (default: always).", valueName: "when") var pull: PullPolicy?
     @OptionGroup(title: "Service options") package var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
     @OptionGroup(title: "Service options") package var health: HealthOptions

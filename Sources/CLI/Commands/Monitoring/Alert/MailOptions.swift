@@ -9,14 +9,10 @@ internal import Parse
 
 /// A mail server, and whom it brings messages.
 struct MailOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Recipient's email address (repeatable).", valueName: "address"))
-    var to: [String] = []
-    @Option(help: ArgumentHelp("Sender's email address.", valueName: "address"))
-    var from: String?
-    @Option(help: ArgumentHelp("SMTP server (default port: 587).", valueName: "host:port"))
-    var smtp: String?
-    @Option(help: ArgumentHelp("User name for the SMTP server.", valueName: "name"))
-    var user: String?
+    @Option("Recipient's email address (repeatable).", valueName: "address") var to: [String] = []
+    @Option("Sender's email address.", valueName: "address") var from: String?
+    @Option("SMTP server (default port: 587).", valueName: "host:port") var smtp: String?
+    @Option("User name for the SMTP server.", valueName: "name") var user: String?
     @Option(
         help: ArgumentHelp("File with the SMTP password, or - for standard input.", valueName: "path"),
         completion: .file())

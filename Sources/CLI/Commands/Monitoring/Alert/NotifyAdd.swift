@@ -35,9 +35,7 @@ struct NotifyAdd: AsyncParsableCommand {
     var url: String
     @Option(help: "Name of the notification target (default: its type).")
     var name: String?
-    @Option(
-        help: ArgumentHelp(
-            "Events to send: alerts, jobs or alerts,jobs (default: alerts).", valueName: "event,…"))
+    @Option("Events to send: alerts, jobs or alerts,jobs (default: alerts).", valueName: "event,…")
     var events: [String] = []
     @OptionGroup(title: "Mail") var mail: MailOptions
     @OptionGroup var global: GlobalOptions

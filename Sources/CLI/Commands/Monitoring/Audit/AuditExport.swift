@@ -26,10 +26,8 @@ struct AuditExport: AsyncParsableCommand {
         name: [.long, .customShort("o"), .customLong("output")],
         help: "Format; json means jsonl (default: csv for a .csv file, otherwise jsonl).")
     var format: Format?
-    @Option(help: ArgumentHelp("Export entries since this time: 24h, 30d or an RFC 3339 time.", valueName: "time"))
-    var since: String?
-    @Option(help: ArgumentHelp("Export entries until this time.", valueName: "time"))
-    var until: String?
+    @Option("Export entries since this time: 24h, 30d or an RFC 3339 time.", valueName: "time") var since: String?
+    @Option("Export entries until this time.", valueName: "time") var until: String?
     @Option(name: .shortAndLong, help: ArgumentHelp("Export only the entries of this namespace.", valueName: "ns"))
     var namespace: String?
     @OptionGroup var connection: ConnectionOptions

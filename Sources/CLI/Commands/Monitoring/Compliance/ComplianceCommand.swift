@@ -35,9 +35,7 @@ struct ComplianceReportCommand: AsyncParsableCommand {
     var html: String?
     @Option(help: "Format of the report on standard output (default: text, or as -o sets it).")
     var format: Format?
-    @Option(
-        help: ArgumentHelp(
-            "Exit with code 1 if a failed or unknown finding has at least this severity.", valueName: "severity"))
+    @Option("Exit with code 1 if a failed or unknown finding has at least this severity.", valueName: "severity")
     var failOn: ComplianceReport.Severity?
     @Flag(help: "With --fail-on, count only failed findings.")
     var ignoreUnknown: Bool = false

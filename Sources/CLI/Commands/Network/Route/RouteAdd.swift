@@ -40,72 +40,49 @@ package struct RouteAdd: AsyncParsableCommand {
         help: ArgumentHelp("App that receives the requests (default: the route's current app).", valueName: "name"),
         completion: .custom(completeAppNames))
     package var app: String?
-    @Option(
-        help: ArgumentHelp(
-            "Service that receives the requests (default: the service with the app's name).", valueName: "name"))
+    @Option("Service that receives the requests (default: the service with the app's name).", valueName: "name")
     package var service: String?
     @Option(
-        help: ArgumentHelp(
-            "Container port that receives the requests (default: the one that the service publishes).",
-            valueName: "port"))
+        "Container port that receives the requests (default: the one that the service publishes).", valueName: "port")
     package var port: UInt16?
     @Option(
-        help: ArgumentHelp(
-            "Split requests among apps by weight. The target is APP, APP/SERVICE or APP:PORT. Repeatable.",
-            valueName: "app=n"))
+        "Split requests among apps by weight. The target is APP, APP/SERVICE or APP:PORT. Repeatable.", valueName: "app=n")
     var weight: [String] = []
     @Option(
-        help: ArgumentHelp(
-            "HTTPS mode: auto (redirect HTTP to HTTPS once the certificate is trusted by browsers), only or off.",
-            valueName: "mode"))
+        "HTTPS mode: auto (redirect HTTP to HTTPS once the certificate is trusted by browsers), only or off.", valueName: "mode")
     var https: WebRouteSpec.HTTPS?
-    @Option(
-        help: ArgumentHelp("Secret that contains a TLS certificate and its key in PEM format.", valueName: "secret"))
+    @Option("Secret that contains a TLS certificate and its key in PEM format.", valueName: "secret")
     package var certificate: String?
     @Flag(help: "Remove the route's path prefix from requests, so that /api/users reaches the app as /users.")
     var stripPath = false
-    @Option(help: ArgumentHelp("Redirect clients to this URL, keeping the request path.", valueName: "url"))
-    var redirect: String?
+    @Option("Redirect clients to this URL, keeping the request path.", valueName: "url") var redirect: String?
     @Flag(
         inversion: .prefixedNo,
         help:
             "Turn maintenance mode on or off. In maintenance mode, the route responds to all requests with status 503.")
     var maintenance: Bool?
-    @Option(help: ArgumentHelp("Maximum time to wait for data from the app (default: 5m).", valueName: "time"))
-    package var timeout: String?
-    @Option(help: ArgumentHelp("Maximum size of a request body, such as 20m.", valueName: "size"))
-    var maxBody: String?
-    @Option(
-        help: ArgumentHelp("Maximum requests per second from one client. Excess requests are rejected.", valueName: "n")
-    )
-    var rate: Int?
-    @Option(
-        help: ArgumentHelp(
-            "Require basic authentication, using a secret with one name:hash line per user.", valueName: "secret"))
+    @Option("Maximum time to wait for data from the app (default: 5m).", valueName: "time") package var timeout: String?
+    @Option("Maximum size of a request body, such as 20m.", valueName: "size") var maxBody: String?
+    @Option("Maximum requests per second from one client. Excess requests are rejected.", valueName: "n") var rate: Int?
+    @Option("Require basic authentication, using a secret with one name:hash line per user.", valueName: "secret")
     var users: String?
-    @Option(help: ArgumentHelp("Ask this login service about each request; '' removes it.", valueName: "url"))
-    var forwardAuth: String?
-    @Option(help: ArgumentHelp("Also pass this header of its answer to the app. Repeatable.", valueName: "name"))
+    @Option("Ask this login service about each request; '' removes it.", valueName: "url") var forwardAuth: String?
+    @Option("Also pass this header of its answer to the app. Repeatable.", valueName: "name")
     var forwardAuthHeader: [String] = []
-    @Option(help: ArgumentHelp("Allow only clients from this address range. Repeatable.", valueName: "cidr"))
-    var allow: [String] = []
+    @Option("Allow only clients from this address range. Repeatable.", valueName: "cidr") var allow: [String] = []
     @Flag(
         name: .customLong("public"), inversion: .prefixedNo,
         help: "Skip or inherit the login and --allow of the routes above this one (default: inherit).")
     var isPublic: Bool?
     @Flag(help: "Enable sticky sessions: send each browser to the same replica.")
     var sticky = false
-    @Option(help: ArgumentHelp("Load balancing method (default: the service's setting).", valueName: "mode"))
+    @Option("Load balancing method (default: the service's setting).", valueName: "mode")
     var balance: WebRouteSpec.Balance?
     @Option(
-        help: ArgumentHelp(
-            "Pause requests to a replica after this many consecutive 5xx responses or timeouts; 0 turns it off.",
-            valueName: "n"))
+        "Pause requests to a replica after this many consecutive 5xx responses or timeouts; 0 turns it off.", valueName: "n")
     var circuitBreaker: Int?
-    @Option(help: ArgumentHelp("Set a header on requests to the app. Repeatable.", valueName: "name: value"))
-    var header: [String] = []
-    @Option(help: ArgumentHelp("Set a header on responses. Repeatable.", valueName: "name: value"))
-    var responseHeader: [String] = []
+    @Option("Set a header on requests to the app. Repeatable.", valueName: "name: value") var header: [String] = []
+    @Option("Set a header on responses. Repeatable.", valueName: "name: value") var responseHeader: [String] = []
     @Flag(inversion: .prefixedNo, help: "Compress text responses with gzip.")
     var compress: Bool?
     @Flag(name: .customLong("http2"), help: "Connect to the app with HTTP/2 without TLS (h2c), for example for gRPC.")
@@ -120,7 +97,7 @@ package struct RouteAdd: AsyncParsableCommand {
         inversion: .prefixedNo,
         help: "Create and pass on traceparent headers (default: on if there is a log target for traces).")
     var tracing: Bool?
-    @Option(help: ArgumentHelp("Fraction of new traces to sample, from 0 to 1 (default: 1).", valueName: "rate"))
+    @Option("Fraction of new traces to sample, from 0 to 1 (default: 1).", valueName: "rate")
     var traceSampleRate: Double?
     @Flag(help: "Discard all existing settings of the route, including its app.")
     var reset = false

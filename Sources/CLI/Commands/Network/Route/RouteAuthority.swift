@@ -34,26 +34,20 @@ struct RouteAuthority: AsyncParsableCommand {
         "route acme --email ops@example.com --dns-hook https://dns.example.com/acme --dns-secret dns-login",
         "route acme --pem >hivemind.pem")
 
-    @Option(help: ArgumentHelp("Contact email address for the ACME account.", valueName: "address"))
-    var email: String?
-    @Option(help: ArgumentHelp("ACME directory URL (default: Let's Encrypt).", valueName: "url"))
-    var directory: String?
+    @Option("Contact email address for the ACME account.", valueName: "address") var email: String?
+    @Option("ACME directory URL (default: Let's Encrypt).", valueName: "url") var directory: String?
     @Option(
         name: .customLong("ca-file"),
         help: ArgumentHelp("PEM file with the CA certificate that verifies a private ACME server.", valueName: "file"),
         completion: .file())
     var ca: String?
-    @Option(help: ArgumentHelp("Webhook that creates and deletes DNS records for DNS-01 validation.", valueName: "url"))
+    @Option("Webhook that creates and deletes DNS records for DNS-01 validation.", valueName: "url")
     var dnsHook: String?
-    @Option(help: ArgumentHelp("Secret that contains user:password or a token for the DNS hook.", valueName: "secret"))
+    @Option("Secret that contains user:password or a token for the DNS hook.", valueName: "secret")
     var dnsSecret: String?
-    @Option(help: ArgumentHelp("Time to wait for a DNS change to propagate (default: 10s).", valueName: "time"))
-    var dnsWait: String?
-    @Option(help: ArgumentHelp("Key ID for external account binding.", valueName: "id"))
-    var eabKid: String?
-    @Option(
-        help: ArgumentHelp(
-            "Secret that contains the HMAC key for external account binding, in base64url.", valueName: "secret"))
+    @Option("Time to wait for a DNS change to propagate (default: 10s).", valueName: "time") var dnsWait: String?
+    @Option("Key ID for external account binding.", valueName: "id") var eabKid: String?
+    @Option("Secret that contains the HMAC key for external account binding, in base64url.", valueName: "secret")
     var eabSecret: String?
     @Flag(help: "Remove the external account binding settings, but keep the ACME account.")
     var noEab = false

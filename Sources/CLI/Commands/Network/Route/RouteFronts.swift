@@ -21,11 +21,9 @@ struct RouteFronts: AsyncParsableCommand {
         examples: "route trusted-proxies --trusted-ips 10.0.5.0/24", "route trusted-proxies --proxy-protocol 10.0.6.7",
         "route trusted-proxies --off")
 
-    @Option(
-        help: ArgumentHelp(
-            "Address range of proxies whose X-Forwarded-For header is trusted. Repeatable.", valueName: "cidr"))
+    @Option("Address range of proxies whose X-Forwarded-For header is trusted. Repeatable.", valueName: "cidr")
     var trustedIps: [String] = []
-    @Option(help: ArgumentHelp("Address range of proxies that use the PROXY protocol. Repeatable.", valueName: "cidr"))
+    @Option("Address range of proxies that use the PROXY protocol. Repeatable.", valueName: "cidr")
     var proxyProtocol: [String] = []
     @Flag(help: "Remove all trusted proxies.")
     var off = false

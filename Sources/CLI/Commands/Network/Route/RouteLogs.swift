@@ -32,13 +32,9 @@ struct RouteLogs: AsyncParsableCommand {
         name: [.customShort("n"), .long],
         help: ArgumentHelp("Number of recent requests to show, or `all`.", valueName: "lines"))
     var tail: TailCount?
-    @Option(help: ArgumentHelp("Show requests since this time: 10m, 2h or an RFC 3339 timestamp.", valueName: "when"))
-    var since: String?
-    @Option(help: ArgumentHelp("Show requests before this time: 10m, 2h or an RFC 3339 timestamp.", valueName: "when"))
-    var until: String?
-    @Option(
-        help: ArgumentHelp(
-            "Show only lines that match this regular expression. Start it with (?i) to ignore case.", valueName: "re"))
+    @Option("Show requests since this time: 10m, 2h or an RFC 3339 timestamp.", valueName: "when") var since: String?
+    @Option("Show requests before this time: 10m, 2h or an RFC 3339 timestamp.", valueName: "when") var until: String?
+    @Option("Show only lines that match this regular expression. Start it with (?i) to ignore case.", valueName: "re")
     var grep: String?
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption

@@ -22,8 +22,7 @@ struct PluginInstall: AsyncParsableCommand {
     private static let bytesMax: Int = 256 << 20
 
     @Argument(help: "Path or https URL of the program.", completion: .file()) var source: String
-    @Option(help: ArgumentHelp("Name of the command (default: from the file name).", valueName: "name"))
-    var name: String?
+    @Option("Name of the command (default: from the file name).", valueName: "name") var name: String?
     @Option(
         name: [.customLong("sha256"), .customLong("checksum")],
         help: ArgumentHelp("Expected SHA-256 checksum of the program.", valueName: "hex"))

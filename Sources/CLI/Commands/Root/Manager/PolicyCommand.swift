@@ -54,8 +54,7 @@ struct PolicyApply: AsyncParsableCommand {
         help: ArgumentHelp("Policy file, or - for standard input.", valueName: "file"),
         completion: .file(extensions: ["yaml", "yml", "json"]))
     var file: String
-    @Option(help: ArgumentHelp("Limit the policies to this namespace (default: as in the file).", valueName: "ns"))
-    var namespace: String?
+    @Option("Limit the policies to this namespace (default: as in the file).", valueName: "ns") var namespace: String?
     @Flag(help: "Show what would change and which objects break the policies, without changing anything.")
     var dryRun: Bool = false
     @OptionGroup var global: GlobalOptions

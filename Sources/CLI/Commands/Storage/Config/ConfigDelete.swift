@@ -10,9 +10,7 @@ struct ConfigDelete: AsyncParsableCommand {
         verb: "rm", abstract: "Delete configs.", example: "config rm greeting --yes")
 
     @OptionGroup var configs: NamesArgument
-    @Option(
-        help: ArgumentHelp(
-            "Delete the config only if its version ID still has this value (see `config ls`).", valueName: "version"))
+    @Option("Delete the config only if its version ID still has this value (see `config ls`).", valueName: "version")
     var ifVersion: UInt64?
     @Flag(name: .yes, help: .skipPrompt) var yes = false
     @OptionGroup var global: GlobalOptions

@@ -9,8 +9,7 @@ struct ConfigList: WatchableVerb {
     static let configuration = CommandConfiguration(
         verb: "ls", abstract: "List configs.", example: "config ls --prefix nginx/")
 
-    @Option(help: ArgumentHelp("List only configs whose names start with this prefix.", valueName: "text"))
-    var prefix: String?
+    @Option("List only configs whose names start with this prefix.", valueName: "text") var prefix: String?
     @OptionGroup var watch: WatchOption
     @OptionGroup var global: GlobalOptions
     @OptionGroup var read: ReadOption

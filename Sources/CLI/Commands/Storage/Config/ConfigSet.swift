@@ -29,9 +29,7 @@ struct ConfigSet: AsyncParsableCommand {
         name: [.customShort("f"), .long], help: ArgumentHelp("Read the contents from a file.", valueName: "path"),
         completion: .file())
     var file: String?
-    @Option(
-        help: ArgumentHelp(
-            "Update the config only if its version ID still has this value (see `config ls`).", valueName: "version"))
+    @Option("Update the config only if its version ID still has this value (see `config ls`).", valueName: "version")
     var ifVersion: UInt64?
     @Flag(help: "Fail if the config already exists.")
     var createOnly = false

@@ -20,21 +20,14 @@ struct DatabaseBackup: AsyncParsableCommand {
         "database backup db --off")
 
     @OptionGroup var name: NameArgument
-    @Option(help: ArgumentHelp("Destination of the backups.", valueName: "s3://bucket/prefix")) var to: String?
-    @Option(help: ArgumentHelp("Time between full backups (default: 24h).", valueName: "duration")) var every: String?
-    @Option(
-        help: ArgumentHelp(
-            "Make full backups on a cron schedule instead (minute, hour, day, month, weekday).", valueName: "0 3 * * *")
-    )
+    @Option("Destination of the backups.", valueName: "s3://bucket/prefix") var to: String?
+    @Option("Time between full backups (default: 24h).", valueName: "duration") var every: String?
+    @Option("Make full backups on a cron schedule instead (minute, hour, day, month, weekday).", valueName: "0 3 * * *")
     var schedule: String?
-    @Option(help: ArgumentHelp("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin"))
-    var zone: String?
-    @Option(
-        help: ArgumentHelp(
-            "Number of full backups to keep (default: the last 7, plus 7 daily and 4 weekly).", valueName: "count"))
+    @Option("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin") var zone: String?
+    @Option("Number of full backups to keep (default: the last 7, plus 7 daily and 4 weekly).", valueName: "count")
     var keep: Int?
-    @Option(
-        help: ArgumentHelp("When to run `database verify`, or `off` (default: daily at 05:00 UTC).", valueName: "cron"))
+    @Option("When to run `database verify`, or `off` (default: daily at 05:00 UTC).", valueName: "cron")
     var testSchedule: String?
     @Flag(help: "Turn off backups and archiving. The files stay in the bucket.") var off: Bool = false
     @OptionGroup(title: "Bucket") var bucket: RepositoryOptions
@@ -75,9 +68,8 @@ struct RepositoryOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Secret that contains the bucket's access keys.", valueName: "secret")) var credentials:
         String?
     @Option(
-        help: ArgumentHelp(
-            "URL of an S3-compatible service (default: the one that the cluster knows for the bucket, or Amazon S3).",
-            valueName: "URL")) var endpoint: String?
+        "URL of an S3-compatible service (default: the one that the cluster knows for the bucket, or Amazon S3).", valueName: "URL")
+    var endpoint: String?
     @Option(help: "Region of the bucket (default: us-east-1).") var region: String?
     @Option(
         help: ArgumentHelp("CA certificate of the endpoint, if it is not a public one.", valueName: "file"),

@@ -34,8 +34,8 @@ struct DatabaseCreate: AsyncParsableCommand {
         name: [.customShort("p"), .long],
         help: ArgumentHelp("Publish the primary on every node.", valueName: "[address:]host:5432"))
     var port: String?
-    @Option(help: ArgumentHelp("Memory limit of each replica.", valueName: "size")) var memory: String?
-    @Option(help: ArgumentHelp("CPU limit of each replica.", valueName: "cores")) var cpu: String?
+    @Option("Memory limit of each replica.", valueName: "size") var memory: String?
+    @Option("CPU limit of each replica.", valueName: "cores") var cpu: String?
     @Option(help: "Run only on nodes that match, such as node.labels.disk==ssd; repeatable.") var constraint: [String] =
         []
     @OptionGroup var wait: WaitOptions

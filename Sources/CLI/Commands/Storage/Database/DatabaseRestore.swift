@@ -23,17 +23,13 @@ struct DatabaseRestore: AsyncParsableCommand {
     private static let cluster: String = "cluster"
 
     @OptionGroup var name: NameArgument
-    @Option(
-        help: ArgumentHelp(
-            "Time to restore; UTC unless it has a zone (default: the last archived change).", valueName: "time"))
+    @Option("Time to restore; UTC unless it has a zone (default: the last archived change).", valueName: "time")
     var toTime: String?
-    @Option(help: ArgumentHelp("Restore the backups of another database.", valueName: "name")) var source: String?
+    @Option("Restore the backups of another database.", valueName: "name") var source: String?
     @Option(
-        help: ArgumentHelp(
-            "Location of the backups, or `cluster` for the cluster's target (default: the database's bucket, or else that target).",
-            valueName: "s3://bucket/prefix")) var from: String?
-    @Option(help: ArgumentHelp("Choose among several databases that have had the same name.", valueName: "id"))
-    var dataId: String?
+        "Location of the backups, or `cluster` for the cluster's target (default: the database's bucket, or else that target).", valueName: "s3://bucket/prefix")
+    var from: String?
+    @Option("Choose among several databases that have had the same name.", valueName: "id") var dataId: String?
     @Flag(help: "Give up the data of a lost database, and start it empty. Its backups stay.") var empty: Bool = false
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @OptionGroup(title: "Bucket") var bucket: RepositoryOptions

@@ -15,9 +15,7 @@ struct DatabaseSwitchover: AsyncParsableCommand {
         examples: "database switchover db", "database switchover db --to db.3")
 
     @OptionGroup var name: NameArgument
-    @Option(
-        help: ArgumentHelp(
-            "Name, number or node of the new primary (default: the synchronous standby).", valueName: "replica"))
+    @Option("Name, number or node of the new primary (default: the synchronous standby).", valueName: "replica")
     var to: String?
     @Flag(help: "If there is no primary, promote the replica even if it lacks commits.") var force: Bool = false
     @Flag(name: .yes, help: "Do not ask for confirmation of --force.") var yes: Bool = false

@@ -28,19 +28,13 @@ package struct BuildCommand: AsyncParsableCommand {
         help: ArgumentHelp("Path of the Dockerfile (default: Dockerfile in the build context).", valueName: "path"),
         completion: .file())
     package var file: String?
-    @Option(help: ArgumentHelp("Set a build argument (ARG in the Dockerfile). Repeatable.", valueName: "name[=value]"))
+    @Option("Set a build argument (ARG in the Dockerfile). Repeatable.", valueName: "name[=value]")
     var buildArg: [String] = []
-    @Option(help: ArgumentHelp("Target build stage.", valueName: "name"))
-    package var target: String?
-    @Option(help: ArgumentHelp("Set a label on the image. Repeatable.", valueName: "name=value"))
-    var label: [String] = []
-    @Option(
-        help: ArgumentHelp(
-            "Give a secret to RUN --mount=type=secret. Repeatable.", valueName: "id=name[,src=file|,env=name]"))
+    @Option("Target build stage.", valueName: "name") package var target: String?
+    @Option("Set a label on the image. Repeatable.", valueName: "name=value") var label: [String] = []
+    @Option("Give a secret to RUN --mount=type=secret. Repeatable.", valueName: "id=name[,src=file|,env=name]")
     var secret: [String] = []
-    @Option(
-        help: ArgumentHelp(
-            "Add a named context: a directory or docker-image://IMAGE. Repeatable.", valueName: "name=source"))
+    @Option("Add a named context: a directory or docker-image://IMAGE. Repeatable.", valueName: "name=source")
     var buildContext: [String] = []
     @Flag(help: "Do not use the build cache.")
     var noCache = false

@@ -18,8 +18,7 @@ struct FileSystemOptions: ParsableArguments {
         name: [.customShort("m"), .long],
         help: ArgumentHelp("Comment to record in the image's history.", valueName: "text"))
     var message: String?
-    @Option(help: ArgumentHelp("Platform of the image (default: this machine's platform).", valueName: "os/arch"))
-    var platform: String?
+    @Option("Platform of the image (default: this machine's platform).", valueName: "os/arch") var platform: String?
 
     var isEmpty: Bool { change.isEmpty && message == nil && platform == nil }
 

@@ -39,15 +39,11 @@ struct ImageImport: AsyncParsableCommand {
     var file: String
     @Argument(help: "Name of the image to create from a root file system.")
     var image: String?
-    @Option(help: ArgumentHelp("Image name to use if the archive contains none.", valueName: "ref"))
-    var name: String?
+    @Option("Image name to use if the archive contains none.", valueName: "ref") var name: String?
     @Option(
-        help: ArgumentHelp(
-            "Import an image from this local tool; the first argument is then an image name instead of a file.",
-            valueName: "program"))
+        "Import an image from this local tool; the first argument is then an image name instead of a file.", valueName: "program")
     var from: ImageBuild.Builder?
-    @Option(help: ArgumentHelp("Timeout of the import (default: 30m).", valueName: "duration"))
-    var timeout: String?
+    @Option("Timeout of the import (default: 30m).", valueName: "duration") var timeout: String?
     @OptionGroup(title: "Root file systems") var system: FileSystemOptions
     @OptionGroup var global: GlobalOptions
     @OptionGroup var owner: ImageOwnerOption

@@ -17,8 +17,7 @@ struct ImagePull: AsyncParsableCommand {
 
     @Argument(help: "Names of the images to pull.", completion: .custom(completeNames)) var images: [String] = []
     @Option(name: .customLong("name"), help: .hidden) var name: String?
-    @Option(help: ArgumentHelp("Timeout of each pull (default: none while it makes progress).", valueName: "duration"))
-    var timeout: String?
+    @Option("Timeout of each pull (default: none while it makes progress).", valueName: "duration") var timeout: String?
     @OptionGroup var global: GlobalOptions
     @OptionGroup var owner: ImageOwnerOption
 

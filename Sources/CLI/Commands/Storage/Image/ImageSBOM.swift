@@ -22,8 +22,7 @@ struct ImageSBOM: AsyncParsableCommand {
         help: "Format of the SBOM: cyclonedx or spdx-json.",
         completion: .list(SBOMRequest.Format.allCases.map(\.rawValue)))
     var format: String = "cyclonedx"
-    @Option(help: ArgumentHelp("When to look up the tag in its registry (default: always).", valueName: "policy"))
-    var pull: PullPolicy?
+    @Option("When to look up the tag in its registry (default: always).", valueName: "policy") var pull: PullPolicy?
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption
 

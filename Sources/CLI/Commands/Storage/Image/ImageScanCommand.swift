@@ -32,8 +32,7 @@ package struct ImageScanCommand: AsyncParsableCommand {
             valueName: "severity"), completion: .list(ScanSeverity.allCases.map(\.rawValue)))
     var failOn: String?
     @Flag(help: "With --fail-on, count only the findings that have a fixed version.") var ignoreUnfixed: Bool = false
-    @Option(help: ArgumentHelp("When to look up the tag in its registry (default: always).", valueName: "policy"))
-    var pull: PullPolicy?
+    @Option("When to look up the tag in its registry (default: always).", valueName: "policy") var pull: PullPolicy?
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption
 

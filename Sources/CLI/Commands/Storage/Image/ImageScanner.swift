@@ -32,27 +32,18 @@ struct ImageScannerSet: AsyncParsableCommand {
         "image scanner set --off")
 
     @Option(
-        help: ArgumentHelp(
-            "Image with `trivy` and `sh` (default: \(ScannerSettings.defaultTag), pinned by its digest).",
-            valueName: "image"))
+        "Image with `trivy` and `sh` (default: \(ScannerSettings.defaultTag), pinned by its digest).", valueName: "image")
     var image: String?
-    @Option(
-        help: ArgumentHelp("Vulnerability database (default: Trivy's public repositories).", valueName: "source"))
-    var database: String?
-    @Option(
-        help: ArgumentHelp("OCI repository of Trivy's Java index, for use with --database.", valueName: "repository"))
+    @Option("Vulnerability database (default: Trivy's public repositories).", valueName: "source") var database: String?
+    @Option("OCI repository of Trivy's Java index, for use with --database.", valueName: "repository")
     var javaDatabase: String?
-    @Option(help: ArgumentHelp("A scan with an older database is outdated (default: 7d).", valueName: "duration"))
+    @Option("A scan with an older database is outdated (default: 7d).", valueName: "duration")
     var maxDatabaseAge: String?
-    @Option(
-        help: ArgumentHelp("Scan the images in use at this interval, or `off` (default: off).", valueName: "duration"))
+    @Option("Scan the images in use at this interval, or `off` (default: off).", valueName: "duration")
     var every: String?
-    @Option(help: ArgumentHelp("Lowest severity that raises an alert (default: high).", valueName: "severity"))
-    var alertOn: String?
-    @Option(help: ArgumentHelp("Timeout of one scan (default: 10m).", valueName: "duration"))
-    var timeout: String?
-    @Option(help: ArgumentHelp("Memory limit of the scanner (default: 2g).", valueName: "size"))
-    var memory: String?
+    @Option("Lowest severity that raises an alert (default: high).", valueName: "severity") var alertOn: String?
+    @Option("Timeout of one scan (default: 10m).", valueName: "duration") var timeout: String?
+    @Option("Memory limit of the scanner (default: 2g).", valueName: "size") var memory: String?
     @Option(
         name: [.customShort("e"), .long],
         help: ArgumentHelp("Environment variable of the scanner; replaces the earlier ones.", valueName: "NAME=VALUE"))

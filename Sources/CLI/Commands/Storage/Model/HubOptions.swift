@@ -6,8 +6,7 @@ internal import Model
 
 /// On verbs that ask a hub of models.
 struct HubOptions: ParsableArguments {
-    @Option(
-        help: ArgumentHelp("URL of the model hub (default: HF_ENDPOINT, or https://huggingface.co).", valueName: "url"))
+    @Option("URL of the model hub (default: HF_ENDPOINT, or https://huggingface.co).", valueName: "url")
     var endpoint: String?
 
     /// Nil leaves it to the daemon.
@@ -27,13 +26,10 @@ struct HubOptions: ParsableArguments {
 
 /// Which files of a model are meant.
 struct FileOptions: ParsableArguments {
-    @Option(
-        help: ArgumentHelp(
-            "Include only files that match this pattern, such as `*.safetensors`. Repeatable.", valueName: "glob"))
+    @Option("Include only files that match this pattern, such as `*.safetensors`. Repeatable.", valueName: "glob")
     var include: [String] = []
 
-    @Option(help: ArgumentHelp("Exclude files that match this pattern. Repeatable.", valueName: "glob"))
-    var exclude: [String] = []
+    @Option("Exclude files that match this pattern. Repeatable.", valueName: "glob") var exclude: [String] = []
 
     var included: [String]? { include.isEmpty ? nil : include }
     var excluded: [String]? { exclude.isEmpty ? nil : exclude }

@@ -17,8 +17,7 @@ struct ModelSearch: AsyncParsableCommand {
 
     @Argument(help: "Search terms.")
     var query: [String] = []
-    @Option(help: ArgumentHelp("Maximum number of results, up to 100 (default: 20).", valueName: "number"))
-    var limit: Int?
+    @Option("Maximum number of results, up to 100 (default: 20).", valueName: "number") var limit: Int?
     @Flag(help: "Show only models that a built-in runtime can serve.")
     var compatible: Bool = false
     @OptionGroup var hub: HubOptions

@@ -22,7 +22,7 @@ struct ModelServeCall: AsyncParsableCommand {
 
     @Argument(help: "Name of the model.") var name: String
     @Argument(help: "Prompt to send, or - for standard input.") var text: String
-    @Option(help: ArgumentHelp("System prompt.", valueName: "text")) var system: String?
+    @Option("System prompt.", valueName: "text") var system: String?
     @Flag(help: "Print the embedding vector of the text. Requires an embedding model.") var embed = false
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption

@@ -19,19 +19,15 @@ struct ModelServeInit: AsyncParsableCommand {
         examples: "model init > chat.yaml", "model init --id qwen3-0.6b > qwen3.yaml",
         "model init --runtime vllm --weights qwen3-0-6b > chat.yaml")
 
-    @Option(
-        help: ArgumentHelp(
-            "Name of the served model, and the default of --weights. Dots become dashes.", valueName: "name"))
+    @Option("Name of the served model, and the default of --weights. Dots become dashes.", valueName: "name")
     var id: String?
     @Option(
         help: ArgumentHelp(
             "Inference server: \(ModelServeInit.names.joined(separator: ", ")) (default: llama.cpp).", valueName: "name"
         ))
     var runtime: String?
-    @Option(help: ArgumentHelp("Installed model to serve, as listed by `hivemind model ls`.", valueName: "name"))
-    var weights: String?
-    @Option(help: ArgumentHelp("Weights file to load from the installed model (for llama.cpp).", valueName: "path"))
-    var file: String?
+    @Option("Installed model to serve, as listed by `hivemind model ls`.", valueName: "name") var weights: String?
+    @Option("Weights file to load from the installed model (for llama.cpp).", valueName: "path") var file: String?
     // A command that was suggested has them.
     @OptionGroup(visibility: .hidden) var global: GlobalOptions
     @OptionGroup(visibility: .hidden) var scope: NamespaceOption

@@ -28,20 +28,15 @@ struct SecretLink: AsyncParsableCommand {
             """)
 
     @OptionGroup var secrets: NamesArgument
-    @Option(help: ArgumentHelp("Read this path of a KV engine in Vault or OpenBao.", valueName: "path"))
-    var vault: String?
-    @Option(help: ArgumentHelp("Read this name or ARN in AWS Secrets Manager.", valueName: "id"))
-    var aws: String?
+    @Option("Read this path of a KV engine in Vault or OpenBao.", valueName: "path") var vault: String?
+    @Option("Read this name or ARN in AWS Secrets Manager.", valueName: "id") var aws: String?
     @Option(help: "Read the body of a GET request to this URL.")
     var url: String?
-    @Option(help: ArgumentHelp("Use this field of the secret's JSON. Required with --vault.", valueName: "name"))
-    var field: String?
-    @Option(help: ArgumentHelp("URL of the Vault server (VAULT_ADDR), or another AWS endpoint.", valueName: "url"))
+    @Option("Use this field of the secret's JSON. Required with --vault.", valueName: "name") var field: String?
+    @Option("URL of the Vault server (VAULT_ADDR), or another AWS endpoint.", valueName: "url")
     var storeAddress: String?
-    @Option(help: ArgumentHelp("Namespace in Vault (VAULT_NAMESPACE); admin in HCP Vault.", valueName: "name"))
-    var vaultNamespace: String?
-    @Option(help: ArgumentHelp("AWS region (AWS_REGION).", valueName: "name"))
-    var region: String?
+    @Option("Namespace in Vault (VAULT_NAMESPACE); admin in HCP Vault.", valueName: "name") var vaultNamespace: String?
+    @Option("AWS region (AWS_REGION).", valueName: "name") var region: String?
     @Option(
         help: ArgumentHelp("File with the store's credentials; - for standard input.", valueName: "path"),
         completion: .file())
@@ -50,8 +45,7 @@ struct SecretLink: AsyncParsableCommand {
     var credentialsStdin: Bool = false
     @Option(help: ArgumentHelp("PEM file with the store's CA certificate.", valueName: "path"), completion: .file())
     var caFile: String?
-    @Option(help: ArgumentHelp("Time between two refreshes (default: 5m).", valueName: "duration"))
-    var every: String?
+    @Option("Time between two refreshes (default: 5m).", valueName: "duration") var every: String?
     @Flag(help: "Stop refreshing one or more secrets, and keep their values.") var off: Bool = false
     @OptionGroup var wait: WaitOptions
     @OptionGroup var global: GlobalOptions

@@ -8,9 +8,7 @@ internal import Model
 /// What opens a bucket or a repository of restic, and where a bucket is. Said once, the cluster knows it for that
 /// place.
 struct BucketOptions: ParsableArguments {
-    @Option(
-        help: ArgumentHelp(
-            "Secret that contains the bucket's access keys or the restic repository's password.", valueName: "secret"))
+    @Option("Secret that contains the bucket's access keys or the restic repository's password.", valueName: "secret")
     var credentials: String?
     @Option(
         help: ArgumentHelp(

@@ -11,32 +11,21 @@ internal import Parse
 struct RegularBackup: ParsableArguments {
     @OptionGroup var period: BackupPeriod
     @Option(
-        help: ArgumentHelp(
-            "Backup target: a directory on the volume's node, s3://bucket/prefix or restic:REPOSITORY.",
-            valueName: "place"))
+        "Backup target: a directory on the volume's node, s3://bucket/prefix or restic:REPOSITORY.", valueName: "place")
     var to: String?
     @Flag(name: .customLong("init"), help: "Create the restic repository in --to if it does not exist.")
     var creates = false
     @Option(
-        help: ArgumentHelp(
-            "Number of scheduled backups to keep (default: the last 7, plus 7 daily and 4 weekly).", valueName: "number"
-        ))
+        "Number of scheduled backups to keep (default: the last 7, plus 7 daily and 4 weekly).", valueName: "number")
     var keep: Int?
-    @Option(help: ArgumentHelp("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin"))
-    var zone: String?
-    @Option(
-        help: ArgumentHelp(
-            "Command to run in the app's container before the backup. Requires --to.", valueName: "command"))
+    @Option("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin") var zone: String?
+    @Option("Command to run in the app's container before the backup. Requires --to.", valueName: "command")
     var before: String?
     @Option(
-        help: ArgumentHelp(
-            "Command to run in the app's container after the backup, even if it failed. Requires --to.",
-            valueName: "command"))
+        "Command to run in the app's container after the backup, even if it failed. Requires --to.", valueName: "command")
     var after: String?
     @Option(
-        help: ArgumentHelp(
-            "Test-restore the latest backup after the first one, and then on this cron schedule. Requires a schedule.",
-            valueName: "@weekly"))
+        "Test-restore the latest backup after the first one, and then on this cron schedule. Requires a schedule.", valueName: "@weekly")
     var testSchedule: String?
     @Flag(help: "Also start a backup immediately. Requires a schedule.")
     var now = false

@@ -63,8 +63,7 @@ struct VolumeBackup: AsyncParsableCommand {
     var force = false
     @Flag(help: "Test a backup by restoring it to a temporary location.")
     var test = false
-    @Option(help: ArgumentHelp("Delete all backups of deleted or replaced data.", valueName: "id"))
-    var deleteData: String?
+    @Option("Delete all backups of deleted or replaced data.", valueName: "id") var deleteData: String?
     @Flag(name: .yes, help: "Delete them without asking for confirmation.")
     var yes = false
     @OptionGroup(title: "Targets and schedules") var regular: RegularBackup

@@ -19,8 +19,7 @@ struct VolumeClone: AsyncParsableCommand {
     @OptionGroup var volume: NameArgument
     @Argument(help: "Name of the new volume.")
     var new: String?
-    @Option(help: ArgumentHelp("Node for the new volume (default: the node of the source volume).", valueName: "node"))
-    var to: String?
+    @Option("Node for the new volume (default: the node of the source volume).", valueName: "node") var to: String?
     @Flag(help: "Stop the volume's apps during the copy, then start them again.")
     var stop = false
     @Flag(inversion: .prefixedNo, help: "Freeze running apps briefly for a consistent copy (default: --freeze).")

@@ -22,8 +22,7 @@ package struct VolumeMove: AsyncParsableCommand {
         "volume move data --cancel")
 
     @OptionGroup package var volume: NameArgument
-    @Option(help: ArgumentHelp("Node to move the volume to.", valueName: "node"))
-    package var to: String?
+    @Option("Node to move the volume to.", valueName: "node") package var to: String?
     @Flag(help: "Cancel the move in progress and keep the volume on its current node.")
     var cancel = false
     @Flag(help: "Do not wait for the move to finish.") var noWait = false

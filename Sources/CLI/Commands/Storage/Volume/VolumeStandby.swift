@@ -26,10 +26,8 @@ struct VolumeStandby: AsyncParsableCommand {
         "volume standby data --off")
 
     @OptionGroup var volume: NameArgument
-    @Option(help: ArgumentHelp("Time between copies, from 1s to 7d (default: 1m).", valueName: "time"))
-    var every: String?
-    @Option(help: ArgumentHelp("Failover when the node is lost: manual (default) or auto.", valueName: "mode"))
-    var failover: String?
+    @Option("Time between copies, from 1s to 7d (default: 1m).", valueName: "time") var every: String?
+    @Option("Failover when the node is lost: manual (default) or auto.", valueName: "mode") var failover: String?
     @Option(name: [.long, .customLong("to")], help: ArgumentHelp("Node that keeps the copy.", valueName: "node"))
     var node: String?
     @Flag(help: "Let the cluster choose the node (default).") var anyNode: Bool = false

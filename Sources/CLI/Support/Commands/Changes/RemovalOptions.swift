@@ -6,41 +6,29 @@ package import Model
 
 /// The flags of an update that take something away from a service.
 package struct RemovalOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Remove an environment variable; repeatable.", valueName: "name"))
-    var envRm: [String] = []
+    @Option("Remove an environment variable; repeatable.", valueName: "name") var envRm: [String] = []
 
-    @Option(
-        help: ArgumentHelp(
-            "Remove a published port, by host port or container port; repeatable.", valueName: "port[/udp]"))
+    @Option("Remove a published port, by host port or container port; repeatable.", valueName: "port[/udp]")
     var portRm: [String] = []
 
-    @Option(
-        help: ArgumentHelp(
-            "Remove a mount, by container path or source; repeatable.", valueName: "path-or-name"))
+    @Option("Remove a mount, by container path or source; repeatable.", valueName: "path-or-name")
     var volumeRm: [String] = []
 
-    @Option(
-        help: ArgumentHelp("Remove a secret, by name, path or environment variable; repeatable.", valueName: "name"))
+    @Option("Remove a secret, by name, path or environment variable; repeatable.", valueName: "name")
     var secretRm: [String] = []
 
-    @Option(help: ArgumentHelp("Remove a mounted config, by name or path; repeatable.", valueName: "name"))
-    var configRm: [String] = []
+    @Option("Remove a mounted config, by name or path; repeatable.", valueName: "name") var configRm: [String] = []
 
-    @Option(help: ArgumentHelp("Remove a label; repeatable.", valueName: "name"))
-    var labelRm: [String] = []
+    @Option("Remove a label; repeatable.", valueName: "name") var labelRm: [String] = []
 
-    @Option(
-        help: ArgumentHelp(
-            "Remove a placement constraint, or all constraints on a field; repeatable.", valueName: "node.labels.zone"))
+    @Option("Remove a placement constraint, or all constraints on a field; repeatable.", valueName: "node.labels.zone")
     var constraintRm: [String] = []
 
-    @Option(help: ArgumentHelp("Stop spreading replicas over this node label; repeatable.", valueName: "label"))
-    var spreadRm: [String] = []
+    @Option("Stop spreading replicas over this node label; repeatable.", valueName: "label") var spreadRm: [String] = []
 
-    @Option(help: ArgumentHelp("Remove a toleration; repeatable.", valueName: "taint"))
-    var tolerationRm: [String] = []
+    @Option("Remove a toleration; repeatable.", valueName: "taint") var tolerationRm: [String] = []
 
-    @Option(help: ArgumentHelp("Undo --cap-add or --cap-drop for a capability; repeatable.", valueName: "capability"))
+    @Option("Undo --cap-add or --cap-drop for a capability; repeatable.", valueName: "capability")
     var capRm: [String] = []
 
     @Option(help: ArgumentHelp("Reset a setting to its default; repeatable.", valueName: "flag"))

@@ -43,7 +43,8 @@ package final class LaptopFiles: Sendable {
 
     /// - Parameter id: of the laptop.
     package init(_ laptop: Laptop, id: String, variables: [String: String]) {
-        (self.laptop, self.id, memory) = (laptop, id, Mutex(Memory(variables: variables)))
+        (self.laptop, self.id) = (laptop, id)
+        memory = Mutex(Memory(variables: variables))
     }
 
     /// Those that the command line or a fetched file names.

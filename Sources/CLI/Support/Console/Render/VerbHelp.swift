@@ -22,6 +22,16 @@ extension CommandConfiguration {
     }
 }
 
+extension Option {
+    package init<Element: ExpressibleByArgument>(_ help: String, valueName: String) where Value == Element? {
+        self.init(help: ArgumentHelp(help, valueName: valueName))
+    }
+
+    package init(wrappedValue: [String], _ help: String, valueName: String) where Value == [String] {
+        self.init(wrappedValue: wrappedValue, help: ArgumentHelp(help, valueName: valueName))
+    }
+}
+
 /// Options that many verbs have. An `@OptionGroup` without arguments lists them under the heading "Common".
 package protocol CommonOptions: ParsableArguments {}
 
