@@ -26,7 +26,7 @@ test: ## Run the unit tests, part of the simulation and an end-to-end test of ev
 	@scripts/test
 
 test-all: ## Also run the slow tests, except those of test-extra; resumes after those that passed on this commit (as root; ONLY="clusters hops")
-	@scripts/setup test vault charts docker gitea firewalld hops-slow connectors engines database hops-services vm video notices audit publish
+	@scripts/setup test login vault charts docker gitea firewalld hops-slow connectors engines database hops-services vm video notices audit publish
 	@scripts/test --all --resume $(ONLY)
 
 test-extra: ## Compare hops with Spark, Feast and HDFS, and test the build script (as root)
@@ -119,13 +119,19 @@ install-hops: ## Install the feature store and its query engine under PREFIX=/us
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@DESTDIR="$(DESTDIR)" PREFIX="$(PREFIX)" packaging/hops/build "$(programs)" --install
 
-package: ## Build .deb packages and archives in out/: for nodes, for the client alone, for hops with its wheel, and for the fleet hub
+package: ## Build .deb packages and archives in out/: for nodes, for the client alone, for hops with its wheel, for the fleet hub, and the launcher (ARCH=arm64)
 	@scripts/setup package hops
+ifneq ($(filter-out $(shell dpkg --print-architecture 2>/dev/null),$(ARCH)),)
+	@scripts/setup cross
+	@packaging/cross package $(ARCH)
+else
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@packaging/build "$(programs)" $(if $(HIVEMIND_BIN),--quick)
 	@packaging/hops/build "$(programs)" $(if $(HIVEMIND_BIN),--quick)
 	@packaging/hops/wheel
+	@packaging/launcher/wheel
 	@packaging/fleet "$(programs)" $(if $(HIVEMIND_BIN),--quick)
+endif
 
 release: ## Write a signed release folder for a static web server to out/release (RELEASE_KEY=FILE, RELEASE_URL=URL)
 	@scripts/setup package release hops

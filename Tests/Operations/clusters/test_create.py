@@ -66,3 +66,9 @@ class Create(CreateTest):
         # Any server can take the place of the first one.
         plan = json.loads(self.create("hmt-admin@two", *DOMAIN, "--dry-run", "-o", "json").stdout)
         self.assertEqual(plan["nodes"][0]["steps"], [])
+        # The context knows all nodes, also one that it has only learned of.
+        self.user.cli("context", "create", "learned", "--ssh", "one")
+        one.sh("pkill -STOP -o -x sshd")
+        for context in ("learned", "apps.example.com"):
+            self.assertIn("does not answer", self.user.cli("node", "ls", "--context", context).stderr)
+            self.assertEqual(self.user.cli("node", "ls", "--context", context).stderr, "")

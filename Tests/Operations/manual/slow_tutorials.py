@@ -59,7 +59,14 @@ class OnServers(NewServers):
         reader.follow(until="make demo")
 
     def test_both_tutorials(self):
+        self.follow_both(self.prepare(FIRST_APP, 3))
+
+    def test_both_tutorials_through_the_launcher(self):
         reader = self.prepare(FIRST_APP, 3)
+        shutil.copy(CHECKOUT / "packaging/launcher/hivemind_launcher.py", self.user.programs / "hivemind")
+        self.follow_both(reader)
+
+    def follow_both(self, reader):
         shutil.copy(next(self.release.glob("hivemind_*.deb")), self.home)
         reader.follow(until="cluster set").skip(until="mkdir guestbook").follow(until="route acme")
         reader.skip(until="Hello from Ada").follow(until="Our guestbook")
@@ -68,7 +75,7 @@ class OnServers(NewServers):
 
         reader.open("tutorials/first-cluster.md").follow(until="node ls")
         reader.configure_curl(",".join(server.address for server in self.servers), self.ca.root)
-        reader.follow(until="context create").follow(until="node ls")
+        reader.follow(until="three servers").follow(until="node ls")
         self.servers[0].power_off()
         reader.follow(until="hivemind why").follow(until="node ls")
         self.servers[0].power_on()
