@@ -79,12 +79,12 @@ import Testing
         }
     }
 
-    @Test func `a route with a field that the proxy does not apply is rejected`() {
+    @Test func `a route with a login or a header that cannot work is rejected`() {
         var specs = Array(repeating: WebRouteSpec(app: "web"), count: 3)
-        specs[0].forwardAuth = "http://login/check"
-        specs[1].responseHeaders = ["X-Frame-Options": "DENY"]
-        specs[2].compress = true
-        for (spec, field) in zip(specs, ["forward_auth", "response_headers", "compress"]) {
+        specs[0].forwardAuth = "http://login/check\r\nX: y"
+        specs[1].responseHeaders = ["Content-Length": "1"]
+        specs[2].forwardAuthHeaders = ["Remote-User"]
+        for (spec, field) in zip(specs, ["forward_auth", "response_headers", "forward_auth_headers"]) {
             let problem = #expect(throws: Problem.self) { try spec.validate() }
             #expect(problem?.detail.contains(field) == true)
         }

@@ -62,10 +62,10 @@ class Key:
 class MockIssuer(ThreadingHTTPServer):
     """`reply` is the reply of the token endpoint. While `gate` is clear, every request hangs."""
 
-    def __init__(self, tls=False):
-        super().__init__(("127.0.0.1", 0), MockHandler)
+    def __init__(self, tls=False, address="127.0.0.1"):
+        super().__init__((address, 0), MockHandler)
         self.directory, self.gate, self.requests = temporary_directory(), threading.Event(), []
-        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
+        self.url = f"{'https' if tls else 'http'}://{address}:{self.server_port}"
         self.keys, self.reply, self.user = [Key(self.directory)], {"error": "authorization_pending"}, {}
         names = ["authorization_endpoint", "token_endpoint", "device_authorization_endpoint", "userinfo_endpoint"]
         self.discovery = {"issuer": self.url} | {name: f"{self.url}/{name}" for name in [*names, "jwks_uri"]}
@@ -116,6 +116,7 @@ class MockHandler(BaseHTTPRequestHandler):
         }.get(self.path)
         self.send_response(404 if reply is None else reply.get("status", 400 if "error" in reply else 200))
         body = json.dumps(reply).encode()
+        self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)

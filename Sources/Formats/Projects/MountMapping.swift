@@ -316,7 +316,9 @@ struct MountMapping: Sendable {
         !ground.mountsDirectly(path) && ground.absent == nil && !path.hasSuffix("/docker.sock") && !isCommon(path)
     }
 
-    static func isCommon(_ path: String) -> Bool { common.contains { path == $0 || path.hasPrefix("\($0)/") } }
+    static func isCommon(_ path: String) -> Bool {
+        !path.hasPrefix(Laptop.root) && common.contains { path == $0 || path.hasPrefix("\($0)/") }
+    }
 
     /// - Returns: false when it has no room anywhere.
     private mutating func add(_ content: [UInt8], _ path: String, _ target: String) -> Bool {

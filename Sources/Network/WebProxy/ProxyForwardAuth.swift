@@ -14,14 +14,14 @@ enum ProxyForwardAuth {
         local framing = set_of("connection keep-alive content-length transfer-encoding upgrade te expect")
         local replaced = set_of("host accept-encoding")
 
-        local function ask(txn, server, authority, path)
+        local function ask(txn, server, host, path)
             local method, uri = txn.sf:method(), txn.sf:pathq()
             local own = {
                 ["x-forwarded-method"] = method, ["x-forwarded-uri"] = uri, ["x-original-method"] = method,
                 ["x-original-uri"] = uri,
                 ["x-original-url"] = txn:get_var("txn.scheme") .. "://" .. txn.sf:req_fhdr("host") .. uri,
             }
-            local lines = { "GET " .. path .. " HTTP/1.1", "host: " .. authority, "connection: close" }
+            local lines = { "GET " .. path .. " HTTP/1.1", "host: " .. host, "connection: close" }
             for name, value in pairs(own) do lines[#lines + 1] = name .. ": " .. value end
             for name, values in pairs(txn.http:req_get_headers()) do
                 if not (framing[name] or replaced[name] or own[name:gsub("%W", "-")]) then
@@ -47,8 +47,8 @@ enum ProxyForwardAuth {
             end
         end
 
-        core.register_action("forward_auth", { "http-req" }, function(txn, server, authority, path, names)
-            local answer = ask(txn, server, authority, path)
+        core.register_action("forward_auth", { "http-req" }, function(txn, server, host, path, names)
+            local answer = ask(txn, server, host, path)
             local status, finish = answer:match("^HTTP/1%.[01] ([2-5]%d%d)"), answer:find("\r\n\r\n", 1, true)
             if not status or not finish then return end
             local headers, body = {}, answer:sub(finish + 4)

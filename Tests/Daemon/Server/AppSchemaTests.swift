@@ -114,8 +114,9 @@ import Testing
             "strip_path": true, "redirect": "https://b.example", "maintenance": true, "timeout_milliseconds": 1000,
             "body_bytes_max": 1, "requests_per_second": 1, "allow": ["192.0.2.0/24"], "sticky": true, "http2": true,
             "balance": "service", "headers": {"A": "b"}, "proxy_protocol": true, "log_queries": true,
-            "tracing": true, "trace_sample_rate": 0.5, "circuit_breaker": 5, "public": true},
-          "keeps_users": true, "keeps_allow": true}]
+            "tracing": true, "trace_sample_rate": 0.5, "circuit_breaker": 5, "public": true, "compress": true,
+            "forward_auth": "http://a/", "forward_auth_headers": ["A"], "response_headers": {"A": "b"}},
+          "keeps_users": true, "keeps_forward_auth": true, "keeps_allow": true}]
         """
 
     private static let probes: [HealthCheck.Probe] = [

@@ -8,9 +8,10 @@ import time
 
 from assembled_images import busybox_image, postgres_image, tar
 from docker_clients import CACHE, DOCKER, Engine, docker, docker_node, filters
-from docker_containers import SERVER, ContainerTest
 from nodes import NodeTest, eventually
 from projects import Project
+
+from .containers import SERVER, ContainerTest
 
 PROJECT = """
 name: shop

@@ -7,8 +7,9 @@ import os
 
 from assembled_images import busybox_image
 from docker_clients import Engine, docker, filters
-from docker_containers import ContainerTest
 from nodes import eventually
+
+from .containers import ContainerTest
 
 
 class Parity(ContainerTest):

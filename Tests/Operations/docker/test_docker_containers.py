@@ -7,8 +7,9 @@ import tarfile
 
 from assembled_images import tar
 from docker_clients import Engine, docker
-from docker_containers import SERVER, ContainerTest
 from nodes import eventually
+
+from .containers import SERVER, ContainerTest
 
 
 class Containers(ContainerTest):

@@ -108,6 +108,11 @@ class Apps(HowToTest):
     def test_environment_variables(self):
         self.page("environment-variables").follow()
 
+    def test_environments(self):
+        domain = "hivemind cluster set --domain apps.example.com"
+        dockerfile = "echo 'FROM registry.example.com/shop:1.0' >Dockerfile; echo 'COPY Dockerfile /' >>Dockerfile"
+        self.page("environments", domain, "mkdir shop; cd shop", dockerfile, real=True).follow()
+
     def test_health_checks(self):
         self.page("health-checks", real=True).follow()
 

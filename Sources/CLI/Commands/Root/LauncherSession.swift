@@ -43,6 +43,8 @@ enum LauncherSession {
         let control: Int32 = try laptop.open("hello", [])
         let greeting: Greeting = try Laptop.answer(on: control)
         laptop.makeCurrent()
+        // A script that starts sshd in the background makes it ignore this signal.
+        signal(SIGINT, SIG_DFL)
         _ = PlainThread.start { passOnSignals(from: control) }
         // A relative path that a command opens directly must not find a file of the node.
         chdir("/proc/fs")
@@ -95,6 +97,7 @@ enum LauncherSession {
             return try files.read(terminal.absolutePath(path))
         }
         terminal.explained = { error in
+            // Display only: any error that names such a path gets a clearer text.
             let named: Set<String> = paths.withLock { $0 }.union([Laptop.root])
             guard !files.isUsed, error.code == nil, named.contains(where: { error.message.contains($0) }) else {
                 return error

@@ -14,7 +14,8 @@ package struct ServiceOptions: ParsableArguments {
     @Option("Number of replicas, 0 to 1000 (default: 1).", valueName: "n") package var replicas: Int?
 
     @Option(
-        "Run a set number of replicas (replicated, the default), or one on every eligible node (global).", valueName: "mode")
+        "Run a set number of replicas (replicated, the default), or one on every eligible node (global).",
+        valueName: "mode")
     package var mode: ServiceMode?
 
     @Option(

@@ -36,7 +36,8 @@ struct AppAutoscale: AsyncParsableCommand {
     @Option("Minimum number of replicas (default: 1); 0 scales to zero when idle.", valueName: "n") var min: Int?
     @Option("Maximum number of replicas.", valueName: "n") var max: Int?
     @Option(
-        "Target CPU usage per replica, as a percentage of its CPU limit, or of one core if it has no limit.", valueName: "percent")
+        "Target CPU usage per replica, as a percentage of its CPU limit, or of one core if it has no limit.",
+        valueName: "percent")
     var cpu: Int?
     @Option("Target memory usage per replica, as a percentage of its memory limit.", valueName: "percent")
     var memory: Int?
@@ -51,7 +52,8 @@ struct AppAutoscale: AsyncParsableCommand {
     @Flag(help: "Turn off autoscaling and keep the current replica count.")
     var off = false
     @Option(
-        "Service to autoscale, same as APP/SERVICE (default: the only service, or the one with the app's name).", valueName: "name")
+        "Service to autoscale, same as APP/SERVICE (default: the only service, or the one with the app's name).",
+        valueName: "name")
     var service: String?
     @OptionGroup var global: GlobalOptions
     @OptionGroup var dry: DryRunOption

@@ -40,7 +40,8 @@ package struct AppDeploy: AsyncParsableCommand {
     @OptionGroup(title: "Rollout options") var update: UpdateOptions
     @OptionGroup(title: "Advanced options") var container: ContainerFlags
     @Option(
-        "Route a domain, or a host below the cluster domain, to the app; repeatable. An existing route is not changed.", valueName: "domain[/path]")
+        "Route a domain, or a host below the cluster domain, to the app; repeatable. An existing route is not changed.",
+        valueName: "domain[/path]")
     var domain: [String] = []
     @OptionGroup var route: RouteOption
     @Flag(

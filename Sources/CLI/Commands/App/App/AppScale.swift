@@ -22,7 +22,8 @@ struct AppScale: AsyncParsableCommand {
     var count: String?
     @Option("Number of replicas, 0 to 1000.", valueName: "n") var replicas: Int?
     @Option(
-        "Service to scale, same as APP/SERVICE (default: the only service, or the one with the app's name).", valueName: "name")
+        "Service to scale, same as APP/SERVICE (default: the only service, or the one with the app's name).",
+        valueName: "name")
     var service: String?
     @Flag(name: .yes, help: "Do not ask for confirmation before putting data at risk.")
     var yes = false

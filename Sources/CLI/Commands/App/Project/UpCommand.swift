@@ -62,7 +62,8 @@ package struct UpCommand: AsyncParsableCommand {
         completion: .file())
     var archive: String?
     @Option(
-        "Route a domain, or a host below the cluster domain, to a service until `route rm` or `down`; repeatable.", valueName: "domain[=service[:port]]")
+        "Route a domain, or a host below the cluster domain, to a service until `route rm` or `down`; repeatable.",
+        valueName: "domain[=service[:port]]")
     var domain: [String] = []
     @OptionGroup var route: RouteOption
     @Flag(help: "Do not start or update the dependencies of the named services.")

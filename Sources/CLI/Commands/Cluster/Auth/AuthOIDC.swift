@@ -72,7 +72,8 @@ struct AuthOIDCSet: AsyncParsableCommand {
     @Flag(help: "Read the secret of that client from standard input.")
     var deviceClientSecretStdin: Bool = false
     @Option(
-        "Give the members of a group a role, optionally in one namespace. Can be repeated.", valueName: "group=role[:ns]")
+        "Give the members of a group a role, optionally in one namespace. Can be repeated.",
+        valueName: "group=role[:ns]")
     var group: [String] = []
     @Option(
         help: "Scope to request besides openid, profile and email. Can be repeated. A list with openid is complete.")

@@ -49,7 +49,8 @@ package struct ClusterBackup: AsyncParsableCommand {
         var to: String?
         @OptionGroup var period: BackupPeriod
         @Option(
-            "Number of scheduled backups to keep (default: the last 7, plus 7 daily and 4 weekly).", valueName: "number")
+            "Number of scheduled backups to keep (default: the last 7, plus 7 daily and 4 weekly).", valueName: "number"
+        )
         var keep: Int?
         @Option("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin") var zone: String?
         @Flag(help: "With --schedule, also make a complete backup now and wait for it.")

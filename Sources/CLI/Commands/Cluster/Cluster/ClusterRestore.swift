@@ -53,7 +53,8 @@ struct ClusterRestore: AsyncParsableCommand {
     @Flag(help: "Read the recovery code from standard input.")
     var recoveryCodeStdin: Bool = false
     @Option(
-        "Backup of the state to restore; --dry-run lists them (default: the newest). The data is still the newest.", valueName: "id")
+        "Backup of the state to restore; --dry-run lists them (default: the newest). The data is still the newest.",
+        valueName: "id")
     var backup: String?
     @Option("Restore the state and the data as they were at this time; UTC unless it has a zone.", valueName: "time")
     var toTime: String?

@@ -33,7 +33,8 @@ struct ClusterSet: AsyncParsableCommand {
         "cluster set --encrypt", "cluster set --down-after 30s", "cluster set --overlay-port 4790")
 
     @Option(
-        "Time that a node may be unreachable before its tasks are replaced, from 3s to 1h (default: 5s).", valueName: "duration")
+        "Time that a node may be unreachable before its tasks are replaced, from 3s to 1h (default: 5s).",
+        valueName: "duration")
     var downAfter: String?
     @Option("UDP port for container traffic between nodes (default: 4789).", valueName: "port") var overlayPort: Int?
     @Flag(help: "Encrypt container traffic between nodes.")

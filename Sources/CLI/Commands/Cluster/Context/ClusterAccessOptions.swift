@@ -9,7 +9,8 @@ internal import Parse
 /// Where a cluster is and how it is known.
 struct ClusterAccessOptions: ParsableArguments {
     @Option(
-        "API address of a node, as host:4483. Repeat to add more addresses, which are tried in order.", valueName: "addr")
+        "API address of a node, as host:4483. Repeat to add more addresses, which are tried in order.",
+        valueName: "addr")
     var address: [String] = []
     @Option("Digest of the cluster's CA certificate, as printed by `auth token create`.", valueName: "hex")
     var caDigest: String?

@@ -17,7 +17,8 @@ struct JobOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Number of times to retry a failed job, 0 to 100.", valueName: "n"))
     var retries: Int = 0
     @Option(
-        "Delay before the first retry (default: 10s); it doubles with each retry, up to an hour.", valueName: "duration")
+        "Delay before the first retry (default: 10s); it doubles with each retry, up to an hour.", valueName: "duration"
+    )
     var retryPause: String?
     @Option("Fail the job if it runs longer than this.", valueName: "duration") var deadline: String?
     @Option("Number of copies to run at the same time (default: all --replicas).", valueName: "n") var parallel: Int?

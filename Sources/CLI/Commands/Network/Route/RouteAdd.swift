@@ -46,10 +46,12 @@ package struct RouteAdd: AsyncParsableCommand {
         "Container port that receives the requests (default: the one that the service publishes).", valueName: "port")
     package var port: UInt16?
     @Option(
-        "Split requests among apps by weight. The target is APP, APP/SERVICE or APP:PORT. Repeatable.", valueName: "app=n")
+        "Split requests among apps by weight. The target is APP, APP/SERVICE or APP:PORT. Repeatable.",
+        valueName: "app=n")
     var weight: [String] = []
     @Option(
-        "HTTPS mode: auto (redirect HTTP to HTTPS once the certificate is trusted by browsers), only or off.", valueName: "mode")
+        "HTTPS mode: auto (redirect HTTP to HTTPS once the certificate is trusted by browsers), only or off.",
+        valueName: "mode")
     var https: WebRouteSpec.HTTPS?
     @Option("Secret that contains a TLS certificate and its key in PEM format.", valueName: "secret")
     package var certificate: String?
@@ -79,7 +81,8 @@ package struct RouteAdd: AsyncParsableCommand {
     @Option("Load balancing method (default: the service's setting).", valueName: "mode")
     var balance: WebRouteSpec.Balance?
     @Option(
-        "Pause requests to a replica after this many consecutive 5xx responses or timeouts; 0 turns it off.", valueName: "n")
+        "Pause requests to a replica after this many consecutive 5xx responses or timeouts; 0 turns it off.",
+        valueName: "n")
     var circuitBreaker: Int?
     @Option("Set a header on requests to the app. Repeatable.", valueName: "name: value") var header: [String] = []
     @Option("Set a header on responses. Repeatable.", valueName: "name: value") var responseHeader: [String] = []

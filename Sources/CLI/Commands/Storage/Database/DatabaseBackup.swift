@@ -68,7 +68,8 @@ struct RepositoryOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Secret that contains the bucket's access keys.", valueName: "secret")) var credentials:
         String?
     @Option(
-        "URL of an S3-compatible service (default: the one that the cluster knows for the bucket, or Amazon S3).", valueName: "URL")
+        "URL of an S3-compatible service (default: the one that the cluster knows for the bucket, or Amazon S3).",
+        valueName: "URL")
     var endpoint: String?
     @Option(help: "Region of the bucket (default: us-east-1).") var region: String?
     @Option(

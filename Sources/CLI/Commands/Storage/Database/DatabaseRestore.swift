@@ -27,7 +27,8 @@ struct DatabaseRestore: AsyncParsableCommand {
     var toTime: String?
     @Option("Restore the backups of another database.", valueName: "name") var source: String?
     @Option(
-        "Location of the backups, or `cluster` for the cluster's target (default: the database's bucket, or else that target).", valueName: "s3://bucket/prefix")
+        "Location of the backups, or `cluster` for the cluster's target (default: the database's bucket, or else that target).",
+        valueName: "s3://bucket/prefix")
     var from: String?
     @Option("Choose among several databases that have had the same name.", valueName: "id") var dataId: String?
     @Flag(help: "Give up the data of a lost database, and start it empty. Its backups stay.") var empty: Bool = false

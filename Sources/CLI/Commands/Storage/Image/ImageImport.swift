@@ -41,7 +41,8 @@ struct ImageImport: AsyncParsableCommand {
     var image: String?
     @Option("Image name to use if the archive contains none.", valueName: "ref") var name: String?
     @Option(
-        "Import an image from this local tool; the first argument is then an image name instead of a file.", valueName: "program")
+        "Import an image from this local tool; the first argument is then an image name instead of a file.",
+        valueName: "program")
     var from: ImageBuild.Builder?
     @Option("Timeout of the import (default: 30m).", valueName: "duration") var timeout: String?
     @OptionGroup(title: "Root file systems") var system: FileSystemOptions
@@ -55,7 +56,7 @@ struct ImageImport: AsyncParsableCommand {
         let output = try global.result()
         let client = owner.client(global)
         let limit = try timeout.map { try DurationParser.milliseconds($0, flag: "--timeout") } ?? 1_800_000
-        let isInput = file == "-" && from == nil
+        let isInput = self.file == "-" && from == nil
         guard !isInput || !output.terminal.isInputTTY else {
             throw CLIError.usage("standard input is a terminal", hint: "pipe an archive into it: docker save IMAGE | …")
         }
@@ -71,6 +72,11 @@ struct ImageImport: AsyncParsableCommand {
                 "cannot use --from with a second name, --change, --message or --platform",
                 hint: "run `hivemind image import IMAGE --from docker`")
         }
+        guard from == nil || output.terminal.laptopPath == nil else {
+            throw CLIError.usage("--from does not work through the launcher", hint: "pipe in `docker save IMAGE`")
+        }
+        let isOnLaptop: Bool = !isInput && output.terminal.laptopPath != nil
+        let file: String = isOnLaptop ? try output.terminal.localCopy(of: self.file) : self.file
         let saved = try from.map { _ in try TemporaryFile("image") }
         defer { saved?.remove() }
         if let from, let saved { try from.save(file, to: saved.path, output.terminal) }
@@ -79,7 +85,7 @@ struct ImageImport: AsyncParsableCommand {
             let way = isSystem ? "tar -C \(file) -c . | hivemind image import - NAME" : "docker save IMAGE -o FILE"
             try TarFile.check(file, as: file, directoryHint: "create an archive first: \(way)")
         }
-        let shown = isInput ? InputSource.standardInput.name : file
+        let shown = isInput ? InputSource.standardInput.name : self.file
         var progress = Progress(terminal: output.terminal)
         progress.update([("", "importing \(shown)")])
         defer { progress.clear() }

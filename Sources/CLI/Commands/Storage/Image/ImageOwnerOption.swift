@@ -7,7 +7,8 @@ internal import Model
 /// On verbs about images and registry logins.
 struct ImageOwnerOption: CommonOptions {
     @Option(
-        "Namespace that owns the image or login (default: the current one; an import is cluster-wide).", valueName: "ns")
+        "Namespace that owns the image or login (default: the current one; an import is cluster-wide).", valueName: "ns"
+    )
     var namespace: String?
     @Flag(help: "Use or create the image or login that all namespaces share.") var clusterWide: Bool = false
 

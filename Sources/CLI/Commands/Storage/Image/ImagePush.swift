@@ -32,7 +32,8 @@ struct ImagePush: AsyncParsableCommand {
         help: ArgumentHelp("Destination in a registry (default: the image's name).", valueName: "registry/name:tag"))
     var target: String?
     @Option(
-        "Read the image from this local tool and push it to the cluster, even if its name has a registry host.", valueName: "program")
+        "Read the image from this local tool and push it to the cluster, even if its name has a registry host.",
+        valueName: "program")
     var from: ImageBuild.Builder?
     @Option("Timeout of the push (default: 30m).", valueName: "duration") var timeout: String?
     @OptionGroup var global: GlobalOptions

@@ -32,7 +32,8 @@ struct ImageScannerSet: AsyncParsableCommand {
         "image scanner set --off")
 
     @Option(
-        "Image with `trivy` and `sh` (default: \(ScannerSettings.defaultTag), pinned by its digest).", valueName: "image")
+        "Image with `trivy` and `sh` (default: \(ScannerSettings.defaultTag), pinned by its digest).",
+        valueName: "image")
     var image: String?
     @Option("Vulnerability database (default: Trivy's public repositories).", valueName: "source") var database: String?
     @Option("OCI repository of Trivy's Java index, for use with --database.", valueName: "repository")

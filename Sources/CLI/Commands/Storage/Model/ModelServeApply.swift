@@ -20,7 +20,8 @@ struct ModelServeApply: AsyncParsableCommand {
 
     @OptionGroup var source: ModelServeFileOption
     @Option(
-        "Deploy the new version as a canary to this many replicas, such as 10% or 2, until it is promoted.", valueName: "share")
+        "Deploy the new version as a canary to this many replicas, such as 10% or 2, until it is promoted.",
+        valueName: "share")
     var canary: String?
     @Option(help: "How to replace the running version; blue-green switches all traffic in one step.")
     var strategy: ModelStrategy = .rolling

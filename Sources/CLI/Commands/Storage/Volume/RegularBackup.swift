@@ -22,10 +22,12 @@ struct RegularBackup: ParsableArguments {
     @Option("Command to run in the app's container before the backup. Requires --to.", valueName: "command")
     var before: String?
     @Option(
-        "Command to run in the app's container after the backup, even if it failed. Requires --to.", valueName: "command")
+        "Command to run in the app's container after the backup, even if it failed. Requires --to.",
+        valueName: "command")
     var after: String?
     @Option(
-        "Test-restore the latest backup after the first one, and then on this cron schedule. Requires a schedule.", valueName: "@weekly")
+        "Test-restore the latest backup after the first one, and then on this cron schedule. Requires a schedule.",
+        valueName: "@weekly")
     var testSchedule: String?
     @Flag(help: "Also start a backup immediately. Requires a schedule.")
     var now = false

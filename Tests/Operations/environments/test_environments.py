@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`--environment`, `--images-from` and `up --archive` on a simulated node."""
+
+import tarfile
+
+from git_servers import Repository
+from nodes import Node, NodeTest, eventually
+
+COMPOSE = """services:
+  web:
+    image: web:${TAG:-1}
+    restart: always
+    environment: {WORD: "${WORD:-plain}"}
+    x-hivemind: {routes: [{domain: %s, port: 80}]}
+"""
+
+
+class Environments(NodeTest):
+    count = 0
+
+    @classmethod
+    def setUpClass(cls):
+        cls.one = cls.enterClassContext(Node("--min-healthy", "0s"))
+        cls.one.cli("cluster", "set", "--domain", "apps.test")
+
+    def setUp(self):
+        Environments.count += 1
+        self.app = f"shop{Environments.count}"
+        (folder := self.one.directory / self.app).mkdir()
+        self.folder = folder
+        self.write("compose.yaml", COMPOSE % self.app)
+
+    def write(self, name, text):
+        (self.folder / name).write_bytes(text.encode())
+
+    def up(self, environment, *flags, **options):
+        return self.one.cli("up", "-f", self.folder / "compose.yaml", "--environment", environment, *flags, **options)
+
+    def service(self, namespace):
+        return self.one.api("GET", f"/v1/apps/{self.app}?namespace={namespace}")["services"][0]
+
+    def domains(self):
+        routes = self.one.api("GET", "/v1/routes")["items"]
+        return {route["namespace"]: route["domain"] for route in routes if route["app"] == self.app}
+
+    def test_each_environment_has_its_files_and_its_host(self):
+        self.write(".env", "WORD=shared\nTAG=2\n")
+        self.write(".env.staging", "\ufeffWORD=trial\r\n")
+        self.write("compose.production.yaml", "services:\r\n  web:\r\n    deploy: {replicas: 2}\r\n")
+        self.up("staging")
+        self.up("production")
+        specs = [self.service(name)["spec"] for name in ("staging", "production")]
+        self.assertEqual(
+            [(spec["image"], spec["environment"]["WORD"], spec["replicas"]) for spec in specs],
+            [("web:2", "trial", 1), ("web:2", "shared", 2)],
+        )
+        hosts = {"staging": f"{self.app}-staging.apps.test", "production": f"{self.app}.apps.test"}
+        self.assertEqual(self.domains(), hosts)
+        plain = ["up", "-f", self.folder / "compose.yaml", "--namespace", "staging"]
+        self.assertIn("--environment staging", self.one.cli(*plain, code=7).stderr)
+        self.up("staging", "--namespace", "other", code=2)
+        self.one.cli("down", "-f", self.folder / "compose.yaml", "--environment", "staging", "--yes")
+        self.assertEqual(list(self.domains()), ["production"])
+
+    def test_a_domain_of_another_environment_names_the_file_to_change(self):
+        self.write("compose.yaml", COMPOSE % f"{self.app}.example.com")
+        self.up("production")
+        self.assertIn("compose.staging.yaml", self.up("staging", code=7).stderr)
+        self.write("compose.staging.yaml", "services: {web: {x-hivemind: {routes: [{domain: trial.test, port: 80}]}}}")
+        self.up("staging")
+        self.assertEqual(self.domains()["staging"], "trial.test")
+
+    def test_production_gets_the_digest_of_staging_and_keeps_its_settings(self):
+        self.write(".env.production", "WORD=live\n")
+        self.assertIn("has no app", self.up("production", "--images-from", "staging", code=6).stderr)
+        self.up("staging", env={"TAG": "7", "GITHUB_SHA": "c0ffee" * 6 + "c0ff"})
+        self.up("production", "--images-from", "staging")
+        staging, production = self.service("staging"), self.service("production")
+        self.assertEqual(production["image_digest"], staging["image_digest"])
+        self.assertEqual(production["spec"]["environment"], {"WORD": "live"})
+        history = self.one.cli("app", "history", self.app, "--namespace", "production").stdout
+        self.assertRegex(history, r"c0ffeec0ffee.*images from staging \(release 1\)")
+        self.up("production", "--images-from", "staging")
+        releases = self.one.api("GET", f"/v1/apps/{self.app}/releases?namespace=production")["items"]
+        self.assertEqual(len(releases), 1)
+
+    def test_a_git_source_deploys_an_environment_and_names_what_previews_lack(self):
+        repository = self.keep(Repository())
+        files = {"compose.yaml": (COMPOSE % self.app).replace("${WORD:-plain}", "${WORD}-${KEY}")}
+        repository.push(files | {".env.staging": "WORD=trial\n"})
+        words = ["app", "source", "set", self.app, "--git", repository.url, "--environment", "staging"]
+        self.addCleanup(self.one.http, "DELETE", f"/v1/apps/{self.app}/source?namespace=staging")
+        done = self.one.cli(*words, "--env", "KEY=k", "--previews")
+        self.assertIn("previews lack KEY", done.stderr)
+        eventually(lambda: self.service("staging")["spec"]["environment"] == {"WORD": "trial-k"}, "the deploy")
+        self.assertEqual(self.domains(), {"staging": f"{self.app}-staging.apps.test"})
+
+    def test_an_archive_deploys_like_its_folder(self):
+        self.write("compose.yaml", COMPOSE % self.app + "    env_file: [my settings/ä.env]\n")
+        (self.folder / "my settings").mkdir()
+        self.write("my settings/ä.env", "SIZE=3\r\n")
+        with tarfile.open(path := self.one.directory / f"{self.app}.tar", "w") as archive:
+            archive.add(self.folder, ".")
+        command = f'"$0" up --archive - -p {self.app} --environment staging <{path}'
+        done = self.one.run("sh", "-c", command, self.one.programs / "hivemind", env={"WORD": "typed"})
+        self.assertRegex(done.stdout, r"replicas: +1 of 1 ready")
+        self.assertEqual(self.service("staging")["spec"]["environment"], {"WORD": "typed", "SIZE": "3"})
+        path.write_bytes(path.read_bytes()[:1500])
+        self.one.cli("up", "--archive", path, "-p", self.app, "--environment", "staging", code=2)
