@@ -409,7 +409,8 @@ actor NetworkEngine {
             try removeTwins(handles)
             isRidOfTwins = true
         }
-        ports.release(except: state.services.flatMap(\.ports) + state.pinned.values.map(\.port) + state.further.keys)
+        let served: [PublishedPort] = state.services.flatMap(\.ports) + state.pinned.values.map(\.port)
+        ports.release(except: served + Array(state.further.keys))
         // Those that cannot be had are tried again, and said, by whoever looks after the network.
         unrelayed = relay.serve(state.relayed, home(node))
 

@@ -420,7 +420,9 @@ class Session:
         return {path.name: entry for path in paths if (entry := entry_of(path))}
 
     def on_read(self, request: Request, name: str) -> None:
-        path = self.access.require(from_node(name))
+        if not (path := from_node(name)).exists() and path.name in " ".join(self.arguments):
+            raise Failure(f"cannot read {path}: No such file or directory")
+        self.access.require(path)
         with path.open("rb") as file:
             content = file.read(FILE_BYTES_MAX + 1)
         if len(content) > FILE_BYTES_MAX:
@@ -525,11 +527,13 @@ class Session:
         name = f"hivemind-{secrets.token_hex(8)}"
         has_terminal = not self.adds_servers and all(os.isatty(number) for number in (0, 1, 2))
         options = ["-tt" if has_terminal else "-nT" if self.adds_servers else "-T", "-enone", "-oControlPath=none"]
+        options += ["-oConnectTimeout=5"] * bool(self.context and self.context.get("nodes"))
         options += ["-oExitOnForwardFailure=yes", "-oClearAllForwardings=no", "-R", f"/tmp/{name}:{address}"]
+        # The lent client stays out of PATH, where `cluster create` would take it for an installed one.
         script = (
-            f'PATH="$PATH:/usr/local/bin:{self.client_folder}"; trap : INT; '
-            f"if command -v hivemind >/dev/null; then hivemind launcher /tmp/{name} {self.token} {shlex.quote(destination)}; "
-            f'else (exit {NOT_FOUND}); fi; status=$?; rm -rf /tmp/{name} "{self.client_folder}"; exit $status'
+            f'trap : INT; client=$(PATH="$PATH:/usr/local/bin:{self.client_folder}"; command -v hivemind) && '
+            f'"$client" launcher /tmp/{name} {self.token} {shlex.quote(destination)}; status=$?; '
+            f'[ "$client" ] || status={NOT_FOUND}; rm -rf /tmp/{name} "{self.client_folder}"; exit $status'
         )
         command = [*ssh_command(destination, *options), f"sh -c {shlex.quote(script)}"]
         self.logins.add(destination)

@@ -139,47 +139,47 @@ struct ProxyConfiguration: Hashable, Sendable {
     private func body(hasEmptySeats: Bool) -> String {
         let logins = ProxyLogins(table.targets)
         let root: String? = ProxyDaemon.root(table, directory: directory)
-        return
-            ([
-                (ProxyScripts.lines(directory: directory) + [Self.logLine] + capacity.globalLines).map { "\($0)\n" }
-                    .joined(),
-                root.map { "    chroot \($0)\n" } ?? "",
-                """
-                    stats socket \(directory)/\(Self.socket) mode 600 level admin expose-fd listeners
-                    uid 65534
-                    gid 65534
-                    hard-stop-after 24h
-                    expose-experimental-directives
-                    tune.h2.initial-window-size 1048576
-                    tune.http.maxhdr 2000
-                    tune.rcvbuf.server 524288
-                    tune.bufsize \(Self.headerBytesMax * 3 / 2)
-                    ssl-load-extra-files none
-                    ssl-default-bind-options ssl-min-ver TLSv1.2 no-tls-tickets
-                defaults
-                    mode http
-                    balance roundrobin
-                    option redispatch
-                    option idle-close-on-response
-                    retries 3
-                    retry-on conn-failure
-                    timeout connect 5s
-                    timeout http-request 10s
-                    timeout http-keep-alive 60s
-                    timeout client 5m
-                    timeout server 5m
-                    timeout tunnel 24h
-                    timeout queue 10s
+        let global: [String] = ProxyScripts.lines(directory: directory) + [Self.logLine] + capacity.globalLines
+        let parts: [String] = [
+            global.joined(separator: "\n"), "\n",
+            root.map { "    chroot \($0)\n" } ?? "",
+            """
+                stats socket \(directory)/\(Self.socket) mode 600 level admin expose-fd listeners
+                uid 65534
+                gid 65534
+                hard-stop-after 24h
+                expose-experimental-directives
+                tune.h2.initial-window-size 1048576
+                tune.http.maxhdr 2000
+                tune.rcvbuf.server 524288
+                tune.bufsize \(Self.headerBytesMax * 3 / 2)
+                ssl-load-extra-files none
+                ssl-default-bind-options ssl-min-ver TLSv1.2 no-tls-tickets
+            defaults
+                mode http
+                balance roundrobin
+                option redispatch
+                option idle-close-on-response
+                retries 3
+                retry-on conn-failure
+                timeout connect 5s
+                timeout http-request 10s
+                timeout http-keep-alive 60s
+                timeout client 5m
+                timeout server 5m
+                timeout tunnel 24h
+                timeout queue 10s
 
-                """, frontend,
-                """
-                backend none
-                \(Self.awaitingBody)
-                    http-request return status 404 content-type text/plain string "no route is configured for this address\\n"
+            """, frontend,
+            """
+            backend none
+            \(Self.awaitingBody)
+                http-request return status 404 content-type text/plain string "no route is configured for this address\\n"
 
-                """,
-                ProxyKeeping.section, sleepers, logins.sections, ProxyForwardAuth.sections(for: table.targets),
-            ] + table.targets.map { backend($0, logins, hasEmptySeats: hasEmptySeats) }).joined()
+            """,
+            ProxyKeeping.section, sleepers, logins.sections, ProxyForwardAuth.sections(for: table.targets),
+        ]
+        return parts.joined() + table.targets.map { backend($0, logins, hasEmptySeats: hasEmptySeats) }.joined()
     }
 
     /// It is global, so that scripts can write there too.

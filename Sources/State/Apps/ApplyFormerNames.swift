@@ -27,7 +27,7 @@ extension Applier {
         guard !others.isEmpty else { return }
         try db.run(
             "UPDATE former_names SET resolves = 0 WHERE namespace = ? AND name = ?", [key.namespace, key.name])
-        for row in others { touched.apps.insert(ObjectKey(namespace: key.namespace, name: row.text("app"))) }
+        for row in others { touched.apps.insert(key.sibling(row.text("app"))) }
     }
 
     /// A release of the app is in, under its name of now.
@@ -59,7 +59,7 @@ extension Applier {
         for service in spec.services {
             for mount in service.mounts where ImageVolumes.made(mount, service: service.name, app: key.name) {
                 guard case .volume(let name) = mount.source else { continue }
-                let users = try volumeUsers(ObjectKey(namespace: key.namespace, name: name))
+                let users = try volumeUsers(key.sibling(name))
                 guard let heir = heirs.first(where: users.contains) else { continue }
                 let problem = Problem(
                     .conflict,

@@ -44,7 +44,7 @@ extension Applier {
         if change.name == key.name { return .done(.unchanged) }
         let present = try serviceRows(key).filter { !$0.removed }
         let names = Names(
-            old: key, new: ObjectKey(namespace: key.namespace, name: change.name),
+            old: key, new: key.sibling(change.name),
             hasService: present.count == 1 && present[0].name == key.name)
         if let problem = try refusal(of: names) { return .refused(problem) }
 

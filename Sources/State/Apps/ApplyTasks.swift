@@ -47,7 +47,7 @@ extension Applier {
             let mounts = service.spec.hasReplicaVolumes ? service.spec.replica(replica).mounts : service.spec.mounts
             // The first task of a replica brings its volume with it.
             for name in own {
-                let volume = ObjectKey(namespace: task.app.namespace, name: name)
+                let volume = task.app.sibling(name)
                 _ = try putVolume(PutVolume(volume: volume, node: task.node))
                 if service.spec.hasNodeVolumes { try use(name, by: task.app) }
             }
@@ -72,7 +72,7 @@ extension Applier {
                     [task.node.raw, version, task.app.namespace, name])
                 guard db.changesCount > 0 else { continue }
                 note(.volume, task.app.namespace, name, .updated)
-                touched.volumes.insert(ObjectKey(namespace: task.app.namespace, name: name))
+                touched.volumes.insert(task.app.sibling(name))
             }
             note(.task, task.app.namespace, task.id.raw, .created)
             assigned += 1
@@ -90,7 +90,7 @@ extension Applier {
     ) throws -> Bool {
         guard !moved.isEmpty else { return isTaken }
         let mine = spec.volumes(of: task.replica.map { [$0] } ?? []).compactMap {
-            moved[ObjectKey(namespace: task.app.namespace, name: $0)]
+            moved[task.app.sibling($0)]
         }
         guard mine.allSatisfy({ !$0.isHeld && ($0.node ?? task.node) == task.node }) else { return false }
         return try isTaken || mine.contains(where: \.isBack) && StateView(db: db).node(task.node) != nil
@@ -178,7 +178,7 @@ extension Applier {
             if let exit = report.exit { try recordExit(exit, in: task.app.namespace) }
             if let incident = report.incident, try recordIncident(incident, of: report.task) {
                 try happened(
-                    .task, ObjectKey(namespace: task.app.namespace, name: report.task.raw),
+                    .task, task.app.sibling(report.task.raw),
                     incident.reason.code.rawValue,
                     app: task.app.name, detail: incident.reason.message)
             }

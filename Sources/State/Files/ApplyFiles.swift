@@ -151,7 +151,7 @@ extension Applier {
                 var files: [FileSpec] = spec.services[index][kind]
                 for (place, file) in files.enumerated() {
                     let id: FileKey = FileKey(kind, file.name)
-                    let key = ObjectKey(namespace: spec.key.namespace, name: file.name)
+                    let key = spec.key.sibling(file.name)
                     if let version = file.version {
                         guard checked[id, default: []].insert(version).inserted else { continue }
                         guard try exists(kind, key, version) else {

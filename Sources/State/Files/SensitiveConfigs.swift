@@ -23,7 +23,7 @@ extension PutApp {
     var filesOfRuns: [FileKey] {
         spec.services.flatMap { (service: ServiceSpec) -> [FileKey] in
             guard let run = RunOf(service) else { return [] }
-            let project: ObjectKey = ObjectKey(namespace: spec.key.namespace, name: run.app)
+            let project: ObjectKey = spec.key.sibling(run.app)
             return service.fileKeys.filter { $0.isNamed(after: project) }
         }
     }

@@ -224,7 +224,7 @@ struct ImportEditor {
             let user: String = try view.volume(key)?.users.first ?? ""
             note(
                 "model `\(row.text("weights"))` is downloaded again, and its apps fail until that is done: "
-                    + "see `hivemind model ls`", about: ObjectKey(namespace: key.namespace, name: user))
+                    + "see `hivemind model ls`", about: key.sibling(user))
         }
         try db.run(
             """

@@ -87,7 +87,7 @@ extension Applier {
         for row in runs {
             _ = try endJob(
                 EndJob(
-                    job: ObjectKey(namespace: key.namespace, name: row.text("id")), state: .cancelled,
+                    job: key.sibling(row.text("id")), state: .cancelled,
                     reason: Reason(.replaced, why)))
         }
     }
@@ -97,7 +97,7 @@ extension Applier {
         let key = cron.key, open = try openRuns(of: cron.key)
         let last = open.first?.text("id")
         if let last, cron.overlap == .skip {
-            let job: ObjectKey = ObjectKey(namespace: key.namespace, name: last)
+            let job: ObjectKey = key.sibling(last)
             return .refused(
                 Problem(
                     .conflict,
@@ -170,7 +170,7 @@ extension Applier {
         if let omission {
             _ = try endJob(
                 EndJob(
-                    job: ObjectKey(namespace: key.namespace, name: job), state: .cancelled,
+                    job: key.sibling(job), state: .cancelled,
                     reason: Reason(.stopped, "skipped: \(omission)")))
         }
         return .done(.changed)

@@ -229,7 +229,7 @@ extension Applier {
             [key.namespace, key.name])
         try db.run("DELETE FROM job_waits WHERE namespace = ? AND other = ?", [key.namespace, key.name])
         for row in rows where !known.contains(row.text("job")) {
-            let follower = ObjectKey(namespace: key.namespace, name: row.text("job"))
+            let follower = key.sibling(row.text("job"))
             guard let job = try jobRow(follower), job.state == .queued else { continue }
             if row.flag("needs_success"), state != .completed {
                 let reason = Reason(

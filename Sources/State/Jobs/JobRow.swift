@@ -278,7 +278,7 @@ extension StateView {
     public func jobsFollowed(by key: ObjectKey) throws -> [ObjectKey] {
         return try db.rows(
             "SELECT other FROM job_waits WHERE namespace = ? AND job = ? ORDER BY other", [key.namespace, key.name]
-        ).map { ObjectKey(namespace: key.namespace, name: $0.text("other")) }
+        ).map { key.sibling($0.text("other")) }
     }
 
     public func crons(namespace: String? = nil) throws -> [CronRow] {

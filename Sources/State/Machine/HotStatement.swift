@@ -15,9 +15,10 @@ struct HotStatement: ~Copyable {
 
     /// - Parameter sql: belongs to one call site alone, as its statement is shared by all who name it.
     init(_ db: Database, _ sql: String) throws {
+        // Swift 6.2 destroys a property twice if it is set before this throws.
+        handle = try db.cachedStatement(sql: sql).sqliteStatement
         self.db = db
         self.sql = sql
-        handle = try db.cachedStatement(sql: sql).sqliteStatement
     }
 
     /// Values are bound in the order of the statement's question marks.

@@ -10,7 +10,7 @@ extension Applier {
         let (jobs, closed): (Set<ObjectKey>, [String]) = (try view.jobKeys(), try view.closedNamespaces())
         let policies: [NetworkPolicyRow] = try view.networkPolicies()
         let guarded: [ObjectKey: [NetworkPolicyRow]] = Dictionary(grouping: policies) {
-            ObjectKey(namespace: $0.key.namespace, name: $0.spec.to.app)
+            $0.key.sibling($0.spec.to.app)
         }
         var opened: Set<ObjectKey> = []
         let callers: [PolicyCaller] = try namespacesInUse()

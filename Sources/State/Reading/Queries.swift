@@ -388,3 +388,8 @@ public struct StateView {
         return tasks
     }
 }
+
+extension ObjectKey {
+    /// The key of another object in the same namespace.
+    public func sibling(_ name: String) -> ObjectKey { ObjectKey(namespace: namespace, name: name) }
+}

@@ -146,7 +146,7 @@ extension Applier {
         guard let own = task.spec.standalone, own.removesAtExit == true else { return }
         for name in own.anonymousVolumes ?? [] {
             // A volume that another container mounts is refused, and stays.
-            _ = try deleteVolume(VolumeChange(volume: ObjectKey(namespace: task.app.namespace, name: name)))
+            _ = try deleteVolume(VolumeChange(volume: task.app.sibling(name)))
         }
     }
 }

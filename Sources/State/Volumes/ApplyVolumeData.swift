@@ -54,7 +54,7 @@ extension Applier {
             "UPDATE volumes SET version = ? WHERE namespace = ? AND name = ?", [version, key.namespace, key.name])
         note(.volume, key, .updated)
         touched.volumes.insert(key)
-        touched.apps.formUnion(volume.users.map { ObjectKey(namespace: key.namespace, name: $0) })
+        touched.apps.formUnion(volume.users.map { key.sibling($0) })
     }
 
     // MARK: - IDs

@@ -12,7 +12,7 @@ extension Applier {
         var homes: Set<NodeID> = []
         for key in keys {
             for user in try volumeUsers(key)
-            where try standaloneTask(of: ObjectKey(namespace: key.namespace, name: user)) != nil {
+            where try standaloneTask(of: key.sibling(user)) != nil {
                 return .refused(
                     Problem(
                         .conflict,
@@ -150,14 +150,14 @@ extension Applier {
         guard phase != move.phase else { return }
         for key in move.keys {
             touched.volumes.insert(key)
-            for app in try volumeUsers(key) { touched.apps.insert(ObjectKey(namespace: key.namespace, name: app)) }
+            for app in try volumeUsers(key) { touched.apps.insert(key.sibling(app)) }
         }
     }
 
     private func isRollingOut(_ move: VolumeMoveRow) throws -> Bool {
         for key in move.keys {
             for app in try volumeUsers(key) {
-                let rollout = try currentRollout(ObjectKey(namespace: key.namespace, name: app))
+                let rollout = try currentRollout(key.sibling(app))
                 if rollout?.state == .running { return true }
             }
         }

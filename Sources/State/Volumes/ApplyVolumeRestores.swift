@@ -127,7 +127,7 @@ extension Applier {
         }
         try resumeBackups(of: key, isMoved: true)
         let users = try volumeUsers(key), name = try view.node(change.node)?.name ?? change.node.raw
-        touched.apps.formUnion(users.map { ObjectKey(namespace: key.namespace, name: $0) })
+        touched.apps.formUnion(users.map { key.sibling($0) })
         try happened(.volume, key, "restored", app: users.first, detail: "on node `\(name)`\(origin)")
         return nil
     }
@@ -137,10 +137,10 @@ extension Applier {
     private func keepOldCopy(of volume: VolumeRow) throws {
         let (key, view) = (volume.key, StateView(db: db))
         let name = try OldCopyName.make(for: key.name, at: now) { name in
-            let other = ObjectKey(namespace: key.namespace, name: name)
+            let other = key.sibling(name)
             return try view.volume(other) != nil || view.formerVolume(other) != nil
         }
-        let copy = ObjectKey(namespace: key.namespace, name: name)
+        let copy = key.sibling(name)
         _ = try putVolume(PutVolume(volume: copy, node: volume.node))
         try db.run(
             "INSERT OR REPLACE INTO old_volume_copies VALUES (?, ?, ?, 1)",

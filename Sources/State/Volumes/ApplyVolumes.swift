@@ -53,7 +53,7 @@ extension Applier {
     /// While an app uses it, or a job is to.
     private func refusal(ofTaking key: ObjectKey) throws -> Problem? {
         let users = try volumeUsers(key).filter { name in
-            try jobRow(ObjectKey(namespace: key.namespace, name: name))?.state.isEnded != true
+            try jobRow(key.sibling(name))?.state.isEnded != true
         }
         guard !users.isEmpty else {
             return try StateView(db: db).comingJobs(namespace: key.namespace, naming: key.name).first { job in

@@ -76,7 +76,7 @@ extension Applier {
         if task.status.state.isTerminal {
             try db.run("UPDATE host_path_homes SET left_index = ?5 WHERE \(ofService) AND node = ?4", key + [version])
         }
-        touched.apps.insert(ObjectKey(namespace: task.app.namespace, name: owner))
+        touched.apps.insert(task.app.sibling(owner))
     }
 
     /// Marks the rows of a deleted app or schedule, and drops the oldest of those.
@@ -90,6 +90,6 @@ extension Applier {
             DELETE FROM host_path_homes WHERE rowid IN (SELECT rowid FROM host_path_homes WHERE namespace = ? AND deleted
                 ORDER BY left_index DESC, app, service, node LIMIT -1 OFFSET ?) RETURNING app
             """, [key.namespace, Self.homesOfDeletedAppsMax])
-        touched.apps.formUnion(dropped.map { ObjectKey(namespace: key.namespace, name: $0.text("app")) })
+        touched.apps.formUnion(dropped.map { key.sibling($0.text("app")) })
     }
 }

@@ -139,7 +139,7 @@ extension StateView {
 
     /// The service of the database that keeps a replica in the volume.
     public func operatorService(of volume: VolumeRow) throws -> ServiceRow? {
-        try volume.users.flatMap { try services(of: ObjectKey(namespace: volume.key.namespace, name: $0)) }
+        try volume.users.flatMap { try services(of: volume.key.sibling($0)) }
             .first { service in
                 service.spec.operatorName != nil
                     && service.spec.mounts.contains { mount in

@@ -34,7 +34,7 @@ extension Applier {
         }
         for place in change.places {
             guard try view.node(place.node) != nil else { return .refused(Self.noNode(place.node)) }
-            guard try view.volume(ObjectKey(namespace: key.namespace, name: place.volume)) == nil else {
+            guard try view.volume(key.sibling(place.volume)) == nil else {
                 return .refused(
                     Problem(
                         .conflict,
@@ -52,7 +52,7 @@ extension Applier {
             ])
         for (index, place) in change.places.enumerated() {
             _ = try putVolume(
-                PutVolume(volume: ObjectKey(namespace: key.namespace, name: place.volume), node: place.node))
+                PutVolume(volume: key.sibling(place.volume), node: place.node))
             try db.run(
                 """
                 INSERT INTO weights_volumes (namespace, volume, weights, place, phase, changed_at)
@@ -125,7 +125,7 @@ extension Applier {
         _ volume: WeightsVolumeRow, _ phase: WeightsVolumeView.Phase, _ reason: Reason?,
         among all: [WeightsVolumeRow]
     ) throws -> Applied.Outcome {
-        let key = ObjectKey(namespace: volume.key.namespace, name: volume.weights)
+        let key = volume.key.sibling(volume.weights)
         switch (volume.phase, phase) {
         case (.fetching, .ready), (.copying, .ready):
             try set(volume.key, phase, nil)
@@ -229,7 +229,7 @@ extension Applier {
     /// The volumes of a node that was removed get no more files.
     func endWeights(of node: NodeID) throws {
         for volume in try StateView(db: db).weightsVolumes() where volume.node == node && !volume.phase.isOver {
-            let key = ObjectKey(namespace: volume.key.namespace, name: volume.weights)
+            let key = volume.key.sibling(volume.weights)
             let reason = Reason(
                 .nodeLost, "the node of volume `\(volume.key)` was removed from the cluster",
                 hint: "delete the volume, then install the model again: hivemind volume delete "

@@ -59,7 +59,10 @@ class Environments(NodeTest):
         plain = ["up", "-f", self.folder / "compose.yaml", "--namespace", "staging"]
         self.assertIn("--environment staging", self.one.cli(*plain, code=7).stderr)
         self.up("staging", "--namespace", "other", code=2)
-        self.one.cli("down", "-f", self.folder / "compose.yaml", "--environment", "staging", "--yes")
+        self.assertIn("production and staging", self.one.cli("logs", self.app).stderr)
+        self.assertIn("--namespace", self.one.cli("rollback", self.app, code=6).stderr)
+        done = self.one.cli("down", "-f", self.folder / "compose.yaml", "--environment", "staging", "--yes")
+        self.assertIn("next: hivemind up --environment staging", done.stderr)
         self.assertEqual(list(self.domains()), ["production"])
 
     def test_a_domain_of_another_environment_names_the_file_to_change(self):
@@ -83,6 +86,13 @@ class Environments(NodeTest):
         self.up("production", "--images-from", "staging")
         releases = self.one.api("GET", f"/v1/apps/{self.app}/releases?namespace=production")["items"]
         self.assertEqual(len(releases), 1)
+
+    def test_a_rollback_warns_that_a_path_loses_its_login(self):
+        self.up("staging")
+        admin = f"{self.app}/admin, forward_auth: 'http://web/', port: 80}}, {{domain: {self.app}"
+        self.write("compose.yaml", COMPOSE % admin)
+        self.up("staging")
+        self.assertRegex(self.one.cli("rollback", self.app, "--namespace", "staging").stderr, r"login of \S+/admin")
 
     def test_a_git_source_deploys_an_environment_and_names_what_previews_lack(self):
         repository = self.keep(Repository())

@@ -53,14 +53,17 @@ public struct DeployLoss: Hashable, Codable, Sendable {
         return sorted(losses + access(from: old, to: new))
     }
 
-    /// A route that stays can lose its login or its address list, also to another one from a file.
+    /// An address can lose its login or its address list, also to another one from a file.
     private static func access(from old: [ServiceSpec], to new: [ServiceSpec]) -> [DeployLoss] {
         let routes: [DeclaredRoute] = new.flatMap { $0.routes ?? [] }
         var losses: [DeployLoss] = []
         for service in old {
             for before in service.routes ?? [] {
-                guard let after: WebRouteSpec = routes.first(where: { $0.address == before.address })?.spec
-                else { continue }
+                // Without the route, the nearest one above it gets its requests.
+                let takers: [DeclaredRoute] = routes.filter {
+                    "\(before.address)/".hasPrefix("\($0.address)/") || before.address.hasPrefix("\($0.address)#")
+                }
+                guard let after: WebRouteSpec = takers.max(by: { $0.address < $1.address })?.spec else { continue }
                 let (was, isOpen): (WebRouteSpec, Bool) = (before.spec, !after.hasLogin)
                 if was.users != after.users && (isOpen || before.keepsUsers == true)
                     || was.forwardAuth != after.forwardAuth && (isOpen || before.keepsForwardAuth == true)

@@ -114,6 +114,10 @@ package struct LogsCommand: AsyncParsableCommand {
         for target in try targets.map(TaskTarget.init) {
             let found = try await present(target, client)
             tasks += found
+            if case let all = Set(found.map(\.namespace)).sorted(), all.count > 1 {
+                Terminal.current.note(
+                    "note: these are the logs of \(all.joined(separator: " and ")); choose one with --namespace")
+            }
             if let task = found.first, found.count == 1, task.app != target.text, task.id.raw.hasPrefix(target.text) {
                 ids.append(task.id.raw)
             } else if let task = found.first, task.app != target.app {

@@ -29,7 +29,7 @@ extension NetworkPolicies {
         }
         let named: ExternalServiceRow? = try await backend.state.read { view in
             for case .app(let name, nil) in spec.to.map(\.place) {
-                let external = try view.externalService(ObjectKey(namespace: key.namespace, name: name))
+                let external = try view.externalService(key.sibling(name))
                 if case .name? = external?.place.host { return external }
             }
             return nil

@@ -146,7 +146,7 @@ public struct AppPicture: Hashable, Sendable {
                 away[service.name] = Set(
                     ReplicaVolumes.numbers(of: service.replicas).filter { number in
                         service.spec.volumes(of: [number]).contains { name in
-                            guard let home = homes[ObjectKey(namespace: key.namespace, name: name)] else {
+                            guard let home = homes[key.sibling(name)] else {
                                 return false
                             }
                             // An operator replaces the volume of a removed node once there is another node.
@@ -177,7 +177,7 @@ public struct AppPicture: Hashable, Sendable {
         for task in tasks where task.status.reason?.code == .deviceLent {
             guard let id = task.status.reason?.borrowingJob,
                 task.isLending(among: tasks.filter { $0.service == task.service }),
-                let job = try state.job(ObjectKey(namespace: key.namespace, name: id))
+                let job = try state.job(key.sibling(id))
             else { continue }
             if let end = job.endedAt {
                 lentUntil = max(lentUntil ?? end, end)

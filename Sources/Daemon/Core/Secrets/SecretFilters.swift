@@ -47,7 +47,7 @@ extension ClusterSeal {
             guard let row = try await state.read({ try $0.task(task.pod) }) else { return .hidingAll }
             var filter = SecretFilter()
             for file in row.ownSpec[.secret] {
-                let secret = ObjectKey(namespace: row.app.namespace, name: file.name)
+                let secret = row.app.sibling(file.name)
                 let version = file.version ?? 0
                 if !filters.has(secret, version: version) { _ = try await openForTask(secret, version: version) }
                 filter.add(filters.filter(of: secret))

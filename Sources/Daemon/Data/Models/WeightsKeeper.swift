@@ -121,7 +121,7 @@ package struct WeightsKeeper: NodeLoop {
 
     private func record(_ row: WeightsVolumeRow, _ phase: WeightsVolumeView.Phase, _ reason: Reason?) async throws {
         let change = ChangeWeights(
-            weights: ObjectKey(namespace: row.key.namespace, name: row.weights),
+            weights: row.key.sibling(row.weights),
             action: .record(volume: row.key.name, version: row.version, phase: phase, reason: reason))
         try await core.propose(.changeWeights(change), as: .duty("model downloads"), deadline: Self.deadline)
     }
@@ -138,7 +138,7 @@ package struct WeightsKeeper: NodeLoop {
     /// - Throws: `notFound` when it was deleted meanwhile.
     private func facts(of row: WeightsVolumeRow) async throws -> (WeightsRow, [NodeRow], own: String) {
         let (weights, nodes) = try await state.read { view in
-            (try view.weights(ObjectKey(namespace: row.key.namespace, name: row.weights)), try view.nodes())
+            (try view.weights(row.key.sibling(row.weights)), try view.nodes())
         }
         guard let weights, weights.version == row.version, weights.volumes.contains(where: { $0.node == node }) else {
             throw Problem(.notFound, "model `\(row.weights)` was deleted")

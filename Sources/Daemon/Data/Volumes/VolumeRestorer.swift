@@ -97,12 +97,12 @@ package final class VolumeRestorer: NodeLoop {
         let directories: [ObjectKey] = try await volumes.list()
         let name: String = try await core.state.read { view in
             try OldCopyName.make(for: key.name, at: Clock.now()) { name in
-                let other: ObjectKey = ObjectKey(namespace: key.namespace, name: name)
+                let other: ObjectKey = key.sibling(name)
                 return try directories.contains(other) || view.volume(other) != nil || view.formerVolume(other) != nil
             }
         }
         try await volumes.setAside(key, as: name)
-        try await record(ObjectKey(namespace: key.namespace, name: name))
+        try await record(key.sibling(name))
         return label
     }
 

@@ -45,7 +45,7 @@ struct AlertSuspects {
             return try ofVolume(key)
         case (.scheduleFailed, _), (.scheduleHeld, _):
             let volumes: [String] = try state.cron(key)?.spec.service.volumes(of: [1]) ?? []
-            return try volumes.flatMap { try ofVolume(ObjectKey(namespace: key.namespace, name: $0)) }
+            return try volumes.flatMap { try ofVolume(key.sibling($0)) }
         case (.databaseDegraded, _):
             return try state.services(namespace: key.namespace).filter { service in
                 service.spec.operatorName != nil
@@ -62,7 +62,7 @@ struct AlertSuspects {
         let key = ObjectKey(namespace: alert.namespace, name: alert.name)
         guard alert.rule == AlertRule.volumeLost.rawValue, let volume = try state.volume(key) else { return [] }
         let apps: [AppPicture] = try volume.users.compactMap {
-            try picture(ObjectKey(namespace: key.namespace, name: $0))
+            try picture(key.sibling($0))
         }
         return apps.flatMap { app in
             running(in: app).filter { $0.mounts(key.name) && app.isDown($0.name) }.map { app.object(service: $0.name) }
@@ -127,7 +127,7 @@ struct AlertSuspects {
 
     private func ofVolumes(_ service: ServiceRow) throws -> [String] {
         try service.spec.volumes(of: ReplicaVolumes.numbers(of: service.replicas)).flatMap {
-            try ofVolume(ObjectKey(namespace: service.app.namespace, name: $0))
+            try ofVolume(service.app.sibling($0))
         }
     }
 

@@ -37,7 +37,7 @@ package struct WhySubject: Sendable {
     package init(_ kind: String, _ key: ObjectKey, _ state: String, apps: [String] = []) {
         object = Finding.Object(kind, key)
         summary = "\(kind) `\(key.name)` \(state)"
-        self.apps = apps.map { ObjectKey(namespace: key.namespace, name: $0) }
+        self.apps = apps.map { key.sibling($0) }
     }
 
     /// Whether a finding explains this object.

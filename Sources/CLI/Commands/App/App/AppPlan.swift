@@ -88,7 +88,7 @@ struct AppPlan: AsyncParsableCommand {
         let plan = DeployPlan(app: deploy.plan.app, request: try await deploy.request(client))
         let isPlain =
             file.isEmpty && service.envFile.isEmpty && profile.isEmpty && projectName == nil
-            && app.name == nil && app.nameOption == nil && environment.name == nil
-        try await plan.show(client, output, next: isPlain ? "up" : "up …")
+            && app.name == nil && app.nameOption == nil
+        try await plan.show(client, output, next: environment.up + (isPlain ? "" : " …"))
     }
 }

@@ -58,6 +58,6 @@ struct AppBuild: AsyncParsableCommand {
         try output.show(json: Array(try JSON.encode(made)), names: made.items.map(\.name)) {
             ImageList.table(made.items, now: output.terminal.now(), isWide: $0.isWide).rendered($0)
         }
-        output.next("up")
+        output.next(self.project.environment.up)
     }
 }

@@ -61,7 +61,7 @@ package struct DownCommand: AsyncParsableCommand {
             try output.show(json: answer.body, names: [app]) { _ in "app `\(app)` stopped\n" }
             output.note(
                 "only the cluster has its settings, so it is kept; to delete it: hivemind rm \(app)\(output.context)")
-            return output.next("up")
+            return output.next(self.project.environment.up)
         }
         var plan: ProjectPlan?
         if let project: Project = target.project {
@@ -173,7 +173,7 @@ package struct DownCommand: AsyncParsableCommand {
                 .conflict, "cannot delete volume `\(kept.name)`: it is also used by \(users.joined(separator: ", "))",
                 hint: "first remove it from those apps")
         }
-        output.next(plan == nil ? "app ls" : "up")
+        output.next(plan == nil ? "app ls" : self.project.environment.up)
     }
 
     /// Secrets and configs that were made of the file's; one that another app has stays, as does one with a name of its own.

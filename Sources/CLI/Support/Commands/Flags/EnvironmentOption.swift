@@ -12,6 +12,9 @@ package struct EnvironmentOption: ParsableArguments {
 
     package init() {}
 
+    /// The command that deploys it.
+    package var up: String { name.map { "up --environment \($0)" } ?? "up" }
+
     package func validate() throws {
         do { try name.map { try Validation.name($0, kind: "environment") } } catch let problem as Problem {
             throw ValidationError(problem.detail)

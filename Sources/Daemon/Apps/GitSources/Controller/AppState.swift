@@ -26,7 +26,7 @@ extension StateView {
             objects["route \(route.address)"] = try exactJSON(route.spec)
         }
         for file in specs.flatMap({ $0[.config] }) where file.name.hasPrefix("\(key.name).") {
-            objects["config \(file.name)"] = try config(ObjectKey(namespace: key.namespace, name: file.name))?.data
+            objects["config \(file.name)"] = try config(key.sibling(file.name))?.data
         }
         for row in try autoscalers(of: key) {
 

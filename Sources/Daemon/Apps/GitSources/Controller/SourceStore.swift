@@ -87,7 +87,7 @@ struct SourceStore: Sendable {
 
     /// Needs the cluster key, which the leader has.
     func secret(_ name: String, of source: Source) async throws -> SecretBytes {
-        let key = ObjectKey(namespace: source.key.namespace, name: name)
+        let key = source.key.sibling(name)
         guard let row: SecretVersionRow = try await backend.state.read({ try $0.newestSecret(key) }) else {
             throw Problem(
                 .notFound, "secret `\(key)` does not exist", advice: "create it: \(FixAction(.secretSet, key))")

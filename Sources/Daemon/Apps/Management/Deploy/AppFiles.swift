@@ -59,7 +59,7 @@ extension Deployer {
                 space -= size
                 continue
             }
-            let key: ObjectKey = ObjectKey(namespace: deploy.spec.key.namespace, name: file.name)
+            let key: ObjectKey = deploy.spec.key.sibling(file.name)
             let staged: UInt64 = try await backend.writePrerequisite(
                 .stageFile(StageFile(kind: file.kind, file: key, data: data)))
             deploy.files?[index].staged = staged

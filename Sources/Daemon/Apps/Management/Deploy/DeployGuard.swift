@@ -141,7 +141,7 @@ struct DeployGuard: Sendable {
     private func isReplaced(_ file: FileKey, _ data: SecretBytes) async throws -> Bool {
         let mark: String? = last?.secretMarks?[file.name]
         guard mark == nil ? !present.isEmpty : mark == PutAppRequest.mark(of: data.bytes) else { return false }
-        let secret: ObjectKey = ObjectKey(namespace: key.namespace, name: file.name)
+        let secret: ObjectKey = key.sibling(file.name)
         let (newest, earlier): (SecretVersionRow?, [SecretVersionRow]) = try await backend.state.read { view in
             let newest: SecretVersionRow? = try view.newestSecret(secret)
             // Without a mark, the kept releases have the versions that `secret set` has replaced.

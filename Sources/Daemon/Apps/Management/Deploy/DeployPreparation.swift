@@ -115,7 +115,7 @@ extension Deployer {
         guard !wanted.isEmpty else { return [] }
         let others = try await backend.state.read { view in
             let users: [String] = try wanted.flatMap {
-                try view.users(ofVolume: ObjectKey(namespace: key.namespace, name: $0))
+                try view.users(ofVolume: key.sibling($0))
             }
             let candidates: [ServiceRow] = try Set(users).sorted().flatMap {
                 try view.services(namespace: key.namespace, app: $0)

@@ -71,7 +71,7 @@ extension Deployer {
         FileKind.allCases.flatMap { kind -> [Change] in
             let names = Set(spec.services.flatMap { $0[kind].map(\.name) })
             return names.sorted().filter { given["\(kind.rawValue)/\($0)"] != nil }.map { name in
-                let key = ObjectKey(namespace: spec.key.namespace, name: name)
+                let key = spec.key.sibling(name)
                 switch kind {
                 case .config: return .putConfig(PutConfig(config: key, data: "", condition: .none))
                 case .secret: return .putSecret(PutSecret(secret: key, sealedData: ""))

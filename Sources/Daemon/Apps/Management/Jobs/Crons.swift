@@ -25,7 +25,7 @@ package struct Crons: Sendable {
     }
 
     private static func view(_ row: CronRow, _ state: StateView) throws -> CronView {
-        let last = try row.lastJob.flatMap { try state.job(ObjectKey(namespace: row.key.namespace, name: $0)) }
+        let last = try row.lastJob.flatMap { try state.job(row.key.sibling($0)) }
         // A skipped run moves the row's time but not its job, and the time must belong to the result beside it.
         let lastAt: Timestamp? = last?.scheduledAt ?? last?.createdAt ?? row.lastAt
         return CronView(

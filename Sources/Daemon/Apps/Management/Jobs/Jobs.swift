@@ -259,7 +259,7 @@ package struct Jobs: Sendable {
     }
 
     private func id(of key: ObjectKey) async throws -> ObjectKey {
-        ObjectKey(namespace: key.namespace, name: try await job(key).id)
+        key.sibling(try await job(key).id)
     }
 }
 

@@ -223,6 +223,10 @@ struct RouteLook {
             if goal.weight > 0 { looks.append(look) }
         }
         var (state, reason) = GoalLook.together(looks)
+        let inherited: RouteAccess = try inheritance.inherited(by: row)
+        let login: ForwardAuth? =
+            ForwardAuth(spec, in: row.namespace) ?? (row.staysPublic ? nil : inherited.forwardAuth)
+        if let fault: Reason = try login.flatMap({ try fault(of: $0) }) { (state, reason) = (.failing, fault) }
         if let obstacle = obstacles.first(where: { $0.domain == nil || $0.domain == domain }) {
             (state, reason) = (.failing, obstacle.reason)
         }
@@ -235,7 +239,6 @@ struct RouteLook {
             certificateSource: isGiven ? "given" : shown?.source.rawValue, certificateEndsAt: shown?.endsAt,
             createdAt: row.createdAt, version: row.version)
         if try view.routeOwners(row.address).contains(row.app) { answer.declared = true }
-        let inherited: RouteAccess = try inheritance.inherited(by: row)
         if !inherited.isOpen, !row.staysPublic { answer.inherited = inherited }
         if let acme, spec.https != .off, !isGiven, shown?.source != .acme {
             answer.certificateReason = CertificatePlan.refusal(of: domain, by: acme, zone: zone)
@@ -247,6 +250,16 @@ struct RouteLook {
             answer.traceState = exportsTraces ? .exporting : .propagating
         }
         return answer
+    }
+
+    private mutating func fault(of login: ForwardAuth) throws -> Reason? {
+        let start: String = "requests are denied, because the login service \(login.url)"
+        guard let service: ServiceRow = try view.service(behind: login) else {
+            let isMissing: Bool = ForwardAuth.Location(login.url)?.isInternal == true
+            return isMissing ? Reason(.networkFailed, "\(start) does not exist", hint: "correct `forward_auth`") : nil
+        }
+        if try served(service.app).answering.contains(service.name) { return nil }
+        return Reason(.networkFailed, "\(start) is not ready", hint: "run `hivemind why app \(service.app.argument)`")
     }
 
     /// Nil unless the authority has refused the route's certificate.

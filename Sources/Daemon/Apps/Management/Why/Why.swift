@@ -79,7 +79,7 @@ package struct Why: Sendable {
             var all: [WhySubject] =
                 try WhySubject.all(in: key.namespace, view) + diagnoses.subjects.flatMap { try $0(key.namespace, view) }
             let model: WeightsRow? = try InstallationJob.model(of: key.name).flatMap {
-                try view.weights(ObjectKey(namespace: key.namespace, name: $0))
+                try view.weights(key.sibling($0))
             }
             if try model != nil
                 || view.job(key) ?? view.jobs(namespace: key.namespace, name: key.name, limit: 1).first != nil

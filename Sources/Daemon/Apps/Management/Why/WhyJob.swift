@@ -15,7 +15,7 @@ extension Why {
     func whyJob(_ key: ObjectKey, visible: String?) async throws -> WhyView {
         if let name = InstallationJob.model(of: key.name) {
             return Installations.why(
-                try await InstalledModels(backend).weights(ObjectKey(namespace: key.namespace, name: name)))
+                try await InstalledModels(backend).weights(key.sibling(name)))
         }
         let job: JobView = try await Jobs(backend).job(key)
         let id = ObjectKey(namespace: job.namespace, name: job.id)
@@ -50,7 +50,7 @@ extension Why {
             }
         }
         if let cron = try state.job(key)?.cron,
-            let run = try state.endingRun(of: ObjectKey(namespace: key.namespace, name: cron))
+            let run = try state.endingRun(of: key.sibling(cron))
         {
             let reason = Reason(.waiting, "has finished, but the next run waits for its containers to stop")
             return [WhyView.Item(about: "job \(run)", reason: reason)]

@@ -67,7 +67,7 @@ package struct JobTimer: Service {
             let milliseconds: Int64 = try await backend.state.read { view in
                 if let job = try view.job(key), let start = job.startedAt, let end = job.endedAt { return end - start }
                 let weights: WeightsRow? = try model.flatMap {
-                    try view.weights(ObjectKey(namespace: key.namespace, name: $0))
+                    try view.weights(key.sibling($0))
                 }
                 return (seen ?? weights?.createdAt).map { Clock.now() - $0 } ?? 0
             }

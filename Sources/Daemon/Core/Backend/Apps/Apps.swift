@@ -91,7 +91,7 @@ package struct Apps: Sendable {
     {
         let (index, _) = try await backend.write(
             .renameApp(RenameApp(app: key, name: name)), idempotencyKey: idempotencyKey)
-        let view = try await app(ObjectKey(namespace: key.namespace, name: name))
+        let view = try await app(key.sibling(name))
         return Written(value: view, created: false, index: index, operation: nil)
     }
 
@@ -159,7 +159,9 @@ package struct Apps: Sendable {
     }
 
     package static func unknownApp(_ key: ObjectKey) -> Problem {
-        Problem(.notFound, "no app `\(key)`", hint: "run `hivemind app ls\(key.namespaceFlag)` to list the apps")
+        let other: String = key.namespaceFlag.isEmpty ? "; for one in another namespace, add --namespace" : ""
+        return Problem(
+            .notFound, "no app `\(key)`", hint: "run `hivemind app ls\(key.namespaceFlag)` to list the apps\(other)")
     }
 }
 

@@ -32,7 +32,7 @@ enum NodeWait {
         -> NodeRow?
     {
         func downHome(of name: String) throws -> NodeRow? {
-            let home: NodeID? = try state.volume(ObjectKey(namespace: service.app.namespace, name: name))?.node
+            let home: NodeID? = try state.volume(service.app.sibling(name))?.node
             return nodes.first { $0.id == home && $0.liveness == .down }
         }
         if service.spec.hasReplicaVolumes {

@@ -135,7 +135,7 @@ package struct CoreWork: Sendable {
         var newest: (key: ObjectPart, version: UInt64) = (own, 0)
         for name in names {
             for part in parts {
-                let other = ObjectPart(ObjectKey(namespace: key.namespace, name: name), part)
+                let other = ObjectPart(key.sibling(name), part)
                 guard let version = try view.version(StoredGrant.records, other), version >= newest.version else {
                     continue
                 }

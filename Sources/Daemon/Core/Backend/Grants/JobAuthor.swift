@@ -49,7 +49,7 @@ package enum JobAuthor {
     }
 
     private static func work(of job: JobRow) -> CoreWork {
-        CoreWork(ObjectKey(namespace: job.key.namespace, name: job.cron ?? job.name), .schedule(job.spec.service))
+        CoreWork(job.key.sibling(job.cron ?? job.name), .schedule(job.spec.service))
     }
 
     private static func ownKey(_ work: CoreWork) -> ObjectPart { ObjectPart(work.key, "job-\(work.ownKey.part)") }

@@ -55,7 +55,7 @@ extension StateView {
     /// - Returns: the names of the app's volumes that do not exist yet.
     fileprivate func checkVolumes(of spec: AppSpec, derived: Set<String>) throws -> Set<String> {
         let mounted = Set(spec.services.flatMap(\.volumeNames))
-        let app = ObjectKey(namespace: spec.key.namespace, name: spec.project ?? spec.key.name)
+        let app = spec.key.sibling(spec.project ?? spec.key.name)
         // An app keeps a volume that it mounts already.
         for row in try volumes(named: derived.intersection(mounted), in: app.namespace)
         where !row.users.contains(app.name) {

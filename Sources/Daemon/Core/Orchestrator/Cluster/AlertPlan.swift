@@ -174,7 +174,7 @@ public struct AlertPlan: Sendable {
                             + "has not finished",
                         hint: "hivemind job info \(last.job)\(cron.key.namespaceFlag)"))
             }
-            guard let id = cron.failedJob, let job = try state.job(ObjectKey(namespace: cron.key.namespace, name: id))
+            guard let id = cron.failedJob, let job = try state.job(cron.key.sibling(id))
             else { continue }
             alerts.append(
                 Alert(
@@ -200,7 +200,7 @@ public struct AlertPlan: Sendable {
             let scheduler = try known ?? Scheduler(ClusterPicture(state), now: now)
             known = scheduler
             guard let reason = scheduler.refusal(of: service, in: picture) else { continue }
-            let schedule = ObjectKey(namespace: key.namespace, name: cron)
+            let schedule = key.sibling(cron)
             alerts[schedule] = Alert(
                 rule: "schedule_held", kind: "cron", namespace: key.namespace, name: cron,
                 message: "job `\(key.name)` of schedule `\(schedule)` cannot be placed on a node: \(reason.message)",

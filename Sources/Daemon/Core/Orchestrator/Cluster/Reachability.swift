@@ -30,7 +30,7 @@ public struct Reachability: Sendable {
         public init(_ row: ServiceRow, addresses: [IPv4Address] = []) {
             let run = RunOf(row.spec)
             isBeside = run != nil
-            app = run.map { ObjectKey(namespace: row.app.namespace, name: $0.app) } ?? row.app
+            app = run.map { row.app.sibling($0.app) } ?? row.app
             service = run?.service ?? row.name
             let joined: [String]? = row.spec.standalone?.endpoints.map(\.network) ?? row.spec.joinedNetworks
             projectNetwork = row.spec.projectNetwork
@@ -146,13 +146,13 @@ public struct Reachability: Sendable {
         (isPrivate, exceptions) = (rules.isPrivate, rules.exceptions)
         closedNamespaces = rules.closedNamespaces
         policies = Dictionary(grouping: rules.policies) {
-            ObjectKey(namespace: $0.key.namespace, name: $0.spec.to.app)
+            $0.key.sibling($0.spec.to.app)
         }
         administrator = rules.administratorPolicies
         egress = EgressRules(rules)
         byApp = Dictionary(grouping: members.indices) { members[$0].app }
         jobs = rules.jobs.reduce(into: [:]) { jobs, job in
-            jobs[job.key] = ObjectKey(namespace: job.key.namespace, name: job.value)
+            jobs[job.key] = job.key.sibling(job.value)
         }
         var byJob: [ObjectKey: [Int]] = [:]
         for (app, name) in jobs { byJob[name, default: []] += byApp[app] ?? [] }
@@ -202,7 +202,7 @@ public struct Reachability: Sendable {
 
     /// The services to which a policy or an exception applies.
     public func targets(of row: NetworkPolicyRow) -> [Member] {
-        let app: ObjectKey = ObjectKey(namespace: row.key.namespace, name: row.spec.to.app)
+        let app: ObjectKey = row.key.sibling(row.spec.to.app)
         let indices: [Int]? = row.spec.to == .wholeNamespace ? byNamespace[app.namespace] : byApp[app]
         return (indices ?? []).map { members[$0] }.filter { member in
             if row.spec.exception == nil { return policies(for: member).contains(row) }
@@ -314,7 +314,7 @@ public struct Reachability: Sendable {
             for goal in policy.spec.to {
                 switch goal.place {
                 case .app(let name, _):
-                    candidates.formUnion(byApp[ObjectKey(namespace: policy.key.namespace, name: name)] ?? [])
+                    candidates.formUnion(byApp[policy.key.sibling(name)] ?? [])
                 case .allNamespaces: candidates.formUnion(members.indices)
                 case .namespace(let name): candidates.formUnion(byNamespace[name] ?? [])
                 case .clients: break
@@ -366,7 +366,7 @@ extension NetworkPolicyRow {
         spec.from.contains { item in
             switch item {
             case .app(let app, let service):
-                [caller.app, job].contains(ObjectKey(namespace: key.namespace, name: app))
+                [caller.app, job].contains(key.sibling(app))
                     && (service ?? caller.service) == caller.service
             case .allNamespaces: true
             case .namespace(let name): caller.app.namespace == name

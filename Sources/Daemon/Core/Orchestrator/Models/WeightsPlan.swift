@@ -166,7 +166,7 @@ public enum WeightsPlan {
         places.sort { ($0.rank, $0.key) < ($1.rank, $1.key) }
         var paths: [String: [String]] = [:]
         for file in files { if let digest = file.digest { paths[digest, default: []].append(file.path) } }
-        let own = ObjectKey(namespace: volume.key.namespace, name: volume.weights)
+        let own = volume.key.sibling(volume.weights)
         var copies: [String: [Copy]] = [:]
         for place in places {
             for file in place.model.files {

@@ -15,7 +15,7 @@ struct EgressRules: Sendable {
 
     init(_ rules: Reachability.Rules) {
         policies = Dictionary(grouping: rules.egressPolicies) {
-            ObjectKey(namespace: $0.key.namespace, name: $0.spec.from.app)
+            $0.key.sibling($0.spec.from.app)
         }
         closedNamespaces = rules.egressClosedNamespaces
         externals = rules.externals
@@ -65,7 +65,7 @@ struct EgressRules: Sendable {
                 switch goal.place {
                 case .clients(let range): all.append(OutsideRange(range: range, port: goal.port))
                 case .app(let name, nil):
-                    let key = ObjectKey(namespace: policy.key.namespace, name: name)
+                    let key = policy.key.sibling(name)
                     guard let address = externals[key] else { continue }
                     all.append(OutsideRange(range: IPSubnet(address), port: goal.port))
                 case .app, .namespace: continue

@@ -108,7 +108,7 @@ extension AppPicture {
     private func home(forHost service: ServiceRow) -> NodeID? {
         for guest in guests(of: service) {
             for name in guest.spec.volumes(of: [Int]()) {
-                let home = guestHomes[ObjectKey(namespace: app.key.namespace, name: name)]
+                let home = guestHomes[app.key.sibling(name)]
                 if let home, !down.contains(home), !drained.contains(home) { return home }
             }
         }

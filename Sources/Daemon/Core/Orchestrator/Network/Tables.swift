@@ -173,7 +173,7 @@ public enum Tables {
         let clients = tasks.filter { !$0.status.state.isTerminal && $0.spec.isInCluster }
             .map { task in
                 // What is run by hand beside a service asks as that does.
-                let app = RunOf(task.spec).map { ObjectKey(namespace: task.app.namespace, name: $0.app) }
+                let app = RunOf(task.spec).map { task.app.sibling($0.app) }
                 var client: NameClient = NameClient(
                     address: task.address, app: app ?? task.app, servers: NameForwarding.named(by: task.spec))
                 // A change of networks replaces no task.

@@ -127,7 +127,7 @@ extension NodeReconciler {
     private func heldVolume(of task: TaskRow) -> String? {
         guard !heldVolumes.isEmpty else { return nil }
         return task.ownSpec.volumes(of: [Int]()).first {
-            heldVolumes.contains(ObjectKey(namespace: task.app.namespace, name: $0))
+            heldVolumes.contains(task.app.sibling($0))
         }
     }
 

@@ -56,7 +56,7 @@ struct DeviceLoan: Hashable, Sendable {
         of task: TaskRow, among tasks: [TaskRow], _ services: [ServiceRow], _ state: StateView
     ) throws -> DeviceLoan? {
         guard task.goal == .stop, !task.devices.isEmpty, let id = task.status.reason?.borrowingJob else { return nil }
-        let key = ObjectKey(namespace: task.app.namespace, name: id)
+        let key = task.app.sibling(id)
         let row = try state.job(key)
         let later = tasks.filter { $0.service == task.service && $0.sequence > task.sequence }
         let hasBack = later.contains { $0.node == task.node && !Set($0.devices).isDisjoint(with: task.devices) }

@@ -29,7 +29,7 @@ extension Scheduler {
                 guard case .volume(let name) = mount.source else { return nil }
                 // Every node has its own.
                 if service.spec.isGlobal, ReplicaVolumes.isOwn(name) { return nil }
-                return ObjectKey(namespace: service.app.namespace, name: name)
+                return service.app.sibling(name)
             }
             constraints = (service.spec.placement?.constraints ?? []).compactMap { PlacementConstraint($0) }
             architectures = service.spec.architectures

@@ -36,7 +36,7 @@ extension Scheduler {
         }
         // The user has restored its volume, or failed over, without the host paths of a lost node.
         let volumeNodes: [NodeID] = spec.volumes(of: [Int]()).compactMap {
-            volumes[ObjectKey(namespace: service.app.namespace, name: $0)]
+            volumes[service.app.sibling($0)]
         }
         if !volumeNodes.isEmpty { homes.removeAll { positions[$0.node].map { nodes[$0].liveness == .down } ?? true } }
         guard let path: String = homes.first.flatMap({ meets($0, mounted) }) ?? written.first else { return nil }

@@ -124,7 +124,7 @@ public enum VolumeRecovery {
     ) throws -> NodeRow? {
         let services = try state.services(namespace: key.namespace).filter { !$0.removed }
         let group = Set(
-            VolumeMovePlan.group(of: key.name, among: services).map { ObjectKey(namespace: key.namespace, name: $0) })
+            VolumeMovePlan.group(of: key.name, among: services).map { key.sibling($0) })
         let homes = Set(try group.compactMap { try state.volume($0)?.node })
         let users: [ServiceRow] = services.flatMap { service -> [ServiceRow] in
             guard service.spec.hasReplicaVolumes else { return [service] }

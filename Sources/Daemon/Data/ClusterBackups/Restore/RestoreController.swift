@@ -115,7 +115,7 @@ package struct RestoreController: Controller {
 
     private func startDatabase(_ part: RestorePart) async throws -> RestorePart {
         guard let database = part.database else { return part }
-        let app: ObjectKey = ObjectKey(namespace: part.key.namespace, name: database.app)
+        let app: ObjectKey = part.key.sibling(database.app)
         try await backend.write(.changeService(ChangeService(app: app, service: database.service, action: .start)))
         return part.with(.running, nil, at: Clock.now())
     }

@@ -123,7 +123,7 @@ struct RestoreFacts {
         -> RestorePlan.Fact
     {
         let key: ObjectKey = part.key
-        let app: AppView = try await Apps(backend).app(ObjectKey(namespace: key.namespace, name: database.app))
+        let app: AppView = try await Apps(backend).app(key.sibling(database.app))
         if isLost, let service = app.services.first(where: { $0.name == database.service }),
             service.replicas.running == 0
         {

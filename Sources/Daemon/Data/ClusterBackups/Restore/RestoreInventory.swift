@@ -52,11 +52,11 @@ struct RestoreInventory: Sendable {
             part.database = RestorePart.Database(
                 app: database.app, service: database.service, sourceNamespace: database.source.namespace,
                 sourceId: database.sourceId, isVolumeCopy: copied != nil, hasOwnBucket: hasOwnBucket)
-            part.needs = imageNeeds(apps[ObjectKey(namespace: database.key.namespace, name: database.app)])
+            part.needs = imageNeeds(apps[database.key.sibling(database.app)])
             if let copied {
                 let name: String = ReplicaVolumes.name(database.volume, of: 1)
                 var copy: RestorePart = RestorePart(
-                    .volume, ObjectKey(namespace: database.key.namespace, name: name), at: now)
+                    .volume, database.key.sibling(name), at: now)
                 copy.volume = RestorePart.Volume(
                     sourceNamespace: database.source.namespace, data: copied, group: copy.id)
                 copy.volume?.database = database.key.name
@@ -70,7 +70,7 @@ struct RestoreInventory: Sendable {
         return images + volumes + report.directories.map(directoryPart) + databases
             + report.apps.map { app in
                 func id(_ kind: ClusterRestoreView.Item.Kind, _ name: String) -> String {
-                    RestorePart.id(kind, ObjectKey(namespace: app.key.namespace, name: name))
+                    RestorePart.id(kind, app.key.sibling(name))
                 }
                 var part: RestorePart = RestorePart(.app, app.key, at: now)
                 let data: [String] = app.volumes.map { id(.volume, $0) } + app.databases.map { id(.database, $0) }
@@ -133,7 +133,7 @@ struct RestoreInventory: Sendable {
         var groups: [ObjectKey: String] = [:]
         var pinned: [ObjectKey: NodeID] = [:]
         for app in report.apps {
-            let own: [ObjectKey] = app.volumes.map { ObjectKey(namespace: app.key.namespace, name: $0) }
+            let own: [ObjectKey] = app.volumes.map { app.key.sibling($0) }
             let joined: Set<String> = Set(own.compactMap { groups[$0] })
             let others: [ObjectKey] = joined.isEmpty ? [] : groups.filter { joined.contains($0.value) }.map(\.key)
             for key in own + others where !replicas.contains(key) { groups[key] = RestorePart.id(.app, app.key) }
@@ -186,7 +186,7 @@ extension RestoreInventory.History {
         for service in try old.services() where !service.removed {
             let all: [String] = service.spec.volumes(of: ReplicaVolumes.numbers(of: service.replicas))
             for name in Set(all).subtracting(service.spec.volumes(of: [Int]())) {
-                ofReplicas.insert(ObjectKey(namespace: service.app.namespace, name: name))
+                ofReplicas.insert(service.app.sibling(name))
             }
             guard service.replicas > 0, try !old.stoppedServices(of: service.app).contains(service.name) else {
                 continue

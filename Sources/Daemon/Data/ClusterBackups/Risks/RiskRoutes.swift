@@ -112,7 +112,7 @@ package enum RiskRoutes {
             // The runs of jobs are apps too, and schedules use images.
             for (index, data) in held.enumerated() {
                 held[index].apps = try data.apps.filter { name in
-                    let app: ObjectKey = ObjectKey(namespace: data.key.namespace, name: name)
+                    let app: ObjectKey = data.key.sibling(name)
                     return try view.app(app) != nil && view.job(app) == nil
                 }
             }

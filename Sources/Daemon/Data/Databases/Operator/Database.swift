@@ -20,7 +20,7 @@ struct Database: Sendable {
     init?(_ service: ServiceRow, _ state: StateView) throws {
         guard let pattern = DatabaseService.volume(of: service.spec) else { return nil }
         self.service = service
-        volume = ObjectKey(namespace: service.app.namespace, name: pattern)
+        volume = service.app.sibling(pattern)
         stored = try StoredState.find(volume, state)
         roles = try state.roles(of: [service])[service.app]?[service.name] ?? ServiceRoles()
         isDeleted = try service.removed || state.app(service.app)?.deleting != false
@@ -53,7 +53,7 @@ struct Database: Sendable {
         _ number: Int, of service: ServiceRow, _ pattern: String, _ task: TaskRow?, _ state: StateView
     ) throws -> Replica {
         var replica: Replica = Replica(number: number)
-        let key: ObjectKey = ObjectKey(namespace: service.app.namespace, name: ReplicaVolumes.name(pattern, of: number))
+        let key: ObjectKey = service.app.sibling(ReplicaVolumes.name(pattern, of: number))
         let volume: VolumeRow? = try state.volume(key)
         if let home = volume?.node ?? task?.node {
             let node: NodeRow? = try state.node(home)

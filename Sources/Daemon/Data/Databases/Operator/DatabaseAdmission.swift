@@ -124,7 +124,7 @@ struct DatabaseAdmission: ServiceOperator {
         guard !names.isEmpty else { return [] }
         let used: [FileKey] = spec.services.flatMap(\.fileKeys)
         return try names.filter { used.contains(FileKey(.secret, $0)) }
-            .map { ObjectKey(namespace: spec.key.namespace, name: $0) }.filter { try view.newestSecret($0) == nil }
+            .map { spec.key.sibling($0) }.filter { try view.newestSecret($0) == nil }
     }
 
     func admit(overwriting volume: ObjectKey, _ backend: NodeBackend) async throws {
@@ -241,7 +241,7 @@ struct DatabaseAdmission: ServiceOperator {
                 continue
             }
             if !states.contains(where: { $0.databaseName == name }),
-                try view.newestSecret(ObjectKey(namespace: app.key.namespace, name: "\(name).url")) != nil
+                try view.newestSecret(app.key.sibling("\(name).url")) != nil
             {
                 throw Problem(
                     .conflict, "database `\(name)` would overwrite the secret `\(name).url`",
@@ -319,7 +319,7 @@ struct DatabaseAdmission: ServiceOperator {
         }
         for spec in app.services {
             guard let pattern = DatabaseService.volume(of: spec) else { continue }
-            let volume: ObjectKey = ObjectKey(namespace: app.key.namespace, name: pattern)
+            let volume: ObjectKey = app.key.sibling(pattern)
             let names: DatabaseView = DatabaseView(spec, of: app.key)
             let password: ObjectKey? = names.passwordSecret.map { ObjectKey(namespace: volume.namespace, name: $0) }
             let appSecret: ObjectKey? = provided.first { $0.name == DatabaseSecrets.appSecret(of: names.name) }

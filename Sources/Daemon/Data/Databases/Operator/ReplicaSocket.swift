@@ -90,7 +90,7 @@ package enum ReplicaSocket {
         guard let task = try await backend.state.read({ try $0.task(id) }),
             let volume = DatabaseService.volume(of: task.spec)
         else { return }
-        let key = ObjectKey(namespace: task.app.namespace, name: volume)
+        let key = task.app.sibling(volume)
         while ContinuousClock.now < end {
             let (version, index): (UInt64?, UInt64) = try await backend.state.read {
                 (try $0.version(StoredState.records, key), try $0.meta().appliedIndex)

@@ -30,7 +30,7 @@ struct TargetSigner: Sendable {
         let (namespace, mayWrite): (String, Bool) = try await backend.state.read { view in
             guard let task = try view.task(id), let replica = task.replica,
                 let volume = DatabaseService.volume(of: task.spec),
-                let stored = try StoredState.find(ObjectKey(namespace: task.app.namespace, name: volume), view),
+                let stored = try StoredState.find(task.app.sibling(volume), view),
                 stored.state.app == task.app.name, stored.state.service == task.service,
                 let mayWrite = stored.state.access(of: replica, to: question.url)
             else { throw Problem(.forbidden, "task `\(id)` may not use \(Validation.shown(question.url))") }

@@ -17,7 +17,7 @@ package struct RunningInstallations: Sendable {
         let (keys, index) = try await backend.state.read { view -> (Set<ObjectKey>, UInt64) in
             let busy = try view.weightsVolumes().filter { !$0.phase.isOver }
             return (
-                Set(busy.map { ObjectKey(namespace: $0.key.namespace, name: $0.weights) }), try view.meta().appliedIndex
+                Set(busy.map { $0.key.sibling($0.weights) }), try view.meta().appliedIndex
             )
         }
         guard !keys.isEmpty else { return [] }

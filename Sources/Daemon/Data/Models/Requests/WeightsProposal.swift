@@ -75,7 +75,7 @@ extension InstalledModels {
         }
         let found: Item = Item("weights", .pass, "in volume `\(label.volume ?? "")`")
         guard let first = volumes.first,
-            let row = try view.weights(ObjectKey(namespace: first.key.namespace, name: first.weights))
+            let row = try view.weights(first.key.sibling(first.weights))
         else { return found }
         if let file = label.file, !row.files.contains(where: { $0.path == file || $0.path.hasPrefix("\(file)/") }) {
             return Item(

@@ -26,7 +26,7 @@ package struct StandbyGroup: Sendable {
         let volume: VolumeRow? = try view.volume(key)
         let index: UInt64 = try view.meta().appliedIndex
         let keys: [ObjectKey] = try VolumeMovePlan.group(of: key.name, among: services).sorted()
-            .map { ObjectKey(namespace: key.namespace, name: $0) }
+            .map { key.sibling($0) }
             .filter { try $0 == key || view.volume($0).map { $0.node == volume?.node } == true }
         let names: Set<String> = Set(keys.map(\.name))
         home = volume?.node

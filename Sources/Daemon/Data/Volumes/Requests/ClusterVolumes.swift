@@ -81,7 +81,7 @@ package struct ClusterVolumes: Sendable {
                     name: row.key.name, namespace: row.key.namespace, driver: row.driver,
                     node: loss?.nodeName ?? home.map { nodes[$0]?.name ?? $0.raw } ?? "",
                     path: found[row.key]?.path ?? "", sizeBytes: 0, usedBytes: found[row.key]?.usedBytes,
-                    usedBy: row.users.filter { !over.contains(ObjectKey(namespace: row.key.namespace, name: $0)) },
+                    usedBy: row.users.filter { !over.contains(row.key.sibling($0)) },
                     createdAt: row.createdAt)
                 view.oldCopyOf = copies.first { $0.volume == row.key }?.directory.name
                 let origin = try state.origin(of: row)
@@ -122,7 +122,7 @@ package struct ClusterVolumes: Sendable {
 
     /// They are kept for their output, and use nothing any more.
     private func jobsThatEnded(among rows: [VolumeRow]) async throws -> Set<ObjectKey> {
-        let users = Set(rows.flatMap { row in row.users.map { ObjectKey(namespace: row.key.namespace, name: $0) } })
+        let users = Set(rows.flatMap { row in row.users.map { row.key.sibling($0) } })
         return try await backend.state.read { view in try users.filter { try view.job($0)?.endedAt != nil } }
     }
 

@@ -48,7 +48,7 @@ extension StandbyReports {
                 status.reason ?? Reason(.waiting, "the copy is overdue"), object,
                 code: AlertRule.standbyStale.rawValue, about: "standby of volume \(key.name)",
                 severity: status.state == .failingOver ? .note : .warning,
-                affects: volume.users.map { .app(ObjectKey(namespace: key.namespace, name: $0)) }
+                affects: volume.users.map { .app(key.sibling($0)) }
                     + [home, status.node].compactMap { $0.map(Finding.Object.node) })
             finding.causedBy = down.map { Finding.Reference(code: AlertRule.nodeDown.rawValue, object: .node($0.name)) }
             report.findings.append(finding)

@@ -288,7 +288,7 @@ package struct VolumeBackups: Sendable {
         let isBucket = place.hasPrefix(BucketPlace.scheme)
         let content = isBucket ? "the bucket's access keys" : "the repository password"
         func set(_ name: String, isPlaceholder: Bool = false) -> FixAction {
-            let secret: ObjectKey = ObjectKey(namespace: key.namespace, name: name)
+            let secret: ObjectKey = key.sibling(name)
             return isBucket ? .setBucketKeys(in: secret) : FixAction(.secretSet, secret, needsInput: isPlaceholder)
         }
         let caller = try await backend.currentGrant()
@@ -312,7 +312,7 @@ package struct VolumeBackups: Sendable {
                 advice: "add --credentials NAME, where NAME is a secret with \(content): \(create)"
             ).at("bucket.credentials")
         }
-        let secret = ObjectKey(namespace: key.namespace, name: access.credentials)
+        let secret = key.sibling(access.credentials)
         let versions = try await backend.state.read { try $0.secrets(namespace: secret.namespace, name: secret.name) }
         guard access.isOfCluster || !versions.isEmpty else {
             throw Problem(

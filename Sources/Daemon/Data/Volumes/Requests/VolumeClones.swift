@@ -14,7 +14,7 @@ extension VolumeTransfers {
     ) async throws -> (any ContainerSession, node: String) {
         try await backend.catchUp()
         try await backend.state.read { try ClusterVolumes.refuseLost(key, in: $0) }
-        let new = ObjectKey(namespace: key.namespace, name: request.name)
+        let new = key.sibling(request.name)
         var wanted: NodeRow?
         if let name = request.to { wanted = try await backend.nodeRow(name) }
         let (volume, existing, nodes) = try await backend.state.read { view in

@@ -62,9 +62,9 @@ extension ClusterVolumes {
         let services = try view.services().filter { $0.app.namespace == key.namespace && !$0.removed }
         let group = VolumeMovePlan.group(of: key.name, among: services)
         // Those that no task has used yet go where the next one is.
-        let bound = try group.filter { try view.volume(ObjectKey(namespace: key.namespace, name: $0))?.node != nil }
+        let bound = try group.filter { try view.volume(key.sibling($0))?.node != nil }
         let scheduler = Scheduler(try ClusterPicture(view), now: now)
-        let keys = Set(group.map { ObjectKey(namespace: key.namespace, name: $0) })
+        let keys = Set(group.map { key.sibling($0) })
         for service in services {
             if service.spec.hasNodeVolumes, !service.spec.replicaNumbers(among: [key.name]).isEmpty {
                 throw Problem(

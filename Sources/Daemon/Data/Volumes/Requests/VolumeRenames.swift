@@ -11,7 +11,7 @@ extension ClusterVolumes {
     /// What uses it runs on. Asked again, it finishes what was broken off.
     package func renameVolume(_ key: ObjectKey, to name: String) async throws -> Written<VolumeView> {
         try await backend.catchUp()
-        let new = ObjectKey(namespace: key.namespace, name: name)
+        let new = key.sibling(name)
         let (volume, nodes) = try await backend.state.read { view in
             // One that was broken off is finished.
             (try view.volume(key) ?? view.volume(new), try view.nodes())

@@ -59,7 +59,7 @@ extension ContainerHandle {
         let own: StandaloneSpec = try standalone(else: "app rm")
         try await delete(isForced: request.flag("force"))
         for name in request.flag("v") ? own.anonymousVolumes ?? [] : [] {
-            let key: ObjectKey = ObjectKey(namespace: row.app.namespace, name: name)
+            let key: ObjectKey = row.app.sibling(name)
             guard let volume = try await catalog.snapshot().volumes[key] else { continue }
             do { try await DockerVolumes(catalog).remove(volume, request) } catch {
                 // Another container still mounts it, or it is gone already.

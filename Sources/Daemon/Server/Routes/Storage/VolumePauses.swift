@@ -86,7 +86,7 @@ package struct VolumePauses: NodeLoop {
         try await backend.state.read { try $0.checkNotMoving(key) }
         var users: [VolumePause.User] = []
         for name in try await backend.state.read({ try $0.volume(key)?.users }) ?? [] {
-            let app = ObjectKey(namespace: key.namespace, name: name)
+            let app = key.sibling(name)
             // A job cannot start again, so one that runs is rejected before any app stops.
             if let job = try await backend.state.read({ try $0.job(app) }) {
                 if job.endedAt == nil { try await backend.state.read { try $0.checkUnused(key) } }

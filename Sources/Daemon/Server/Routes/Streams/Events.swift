@@ -111,7 +111,7 @@ struct Events: Sendable {
                 let parts = event.name.split(separator: "/", maxSplits: 1).map(String.init)
                 guard parts.count == 2 else { return nil }
                 object = .service(
-                    try await Tasks(backend).service(ObjectKey(namespace: key.namespace, name: parts[1]), app: parts[0])
+                    try await Tasks(backend).service(key.sibling(parts[1]), app: parts[0])
                 )
             case .task: object = .task(try await Tasks(backend).task(event.name))
             case .node: object = .node(try await Nodes(backend).node(event.name))
@@ -122,7 +122,7 @@ struct Events: Sendable {
             case .cluster: object = .cluster(try await ClusterInfo(backend).cluster())
             case .job:
                 if let model = InstallationJob.model(of: key.name) {
-                    let model = ObjectKey(namespace: key.namespace, name: model)
+                    let model = key.sibling(model)
                     guard let view = try await InstalledModels(backend).storedWeights(model) else { return nil }
                     object = .job(Installations.job(view, index: event.version))
                 } else {

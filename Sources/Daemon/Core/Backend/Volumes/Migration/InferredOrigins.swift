@@ -7,7 +7,7 @@ extension StateView {
     /// A volume without a record belongs to a project that mounts it and is named like it.
     func inferredOrigin(of volume: VolumeRow) throws -> VolumeOrigin {
         let projects = try volume.users.filter { volume.key.name.hasPrefix("\($0)-") }.compactMap { name -> AppRow? in
-            let key = ObjectKey(namespace: volume.key.namespace, name: name)
+            let key = volume.key.sibling(name)
             return try services(of: key).contains(where: \.spec.isOfComposeFile) ? try app(key) : nil
         }
         let owner =

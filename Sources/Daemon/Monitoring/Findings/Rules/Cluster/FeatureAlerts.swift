@@ -30,7 +30,7 @@ enum FeatureAlerts {
             var found: Finding = finding(alert, off: off)
             let key = ObjectKey(namespace: alert.namespace, name: alert.name)
             if alert.kind == "volume", let volume = try facts.state.volume(key) {
-                found.affects = volume.users.map { .app(ObjectKey(namespace: key.namespace, name: $0)) }
+                found.affects = volume.users.map { .app(key.sibling($0)) }
             }
             return found
         }

@@ -35,7 +35,7 @@ enum UnknownName {
         return missed.flatMap { task, misses -> [Finding] in
             misses.compactMap { miss -> Finding? in
                 guard facts.isCurrent(miss.at, for: task),
-                    !externals.contains(ObjectKey(namespace: task.app.namespace, name: miss.name)),
+                    !externals.contains(task.app.sibling(miss.name)),
                     !exists(miss.name, for: task.app, services)
                 else { return nil }
                 return finding(miss, task, services, facts).map { facts.dated($0, of: task) }

@@ -12,7 +12,7 @@ enum LostVolumes {
             let node: NodeRow? = facts.nodes.first { $0.id == lost.volume.node }
             if lost.isNodeDown, let node, !NodeDown.isSilent(node, facts) { return nil }
             let users: [ServiceRow] = try lost.volume.users.flatMap {
-                try facts.state.services(of: ObjectKey(namespace: key.namespace, name: $0))
+                try facts.state.services(of: key.sibling($0))
             }.filter { !$0.removed && $0.mounts(key.name) }
             // A database rebuilds such a replica itself, and reports that.
             let affected: [Finding.Object] = try users.filter { $0.spec.operatorName == nil || $0.replicas == 1 }.map {

@@ -284,7 +284,7 @@ struct ContainerArchive: Sendable {
                         ContainerMount(kind: .bind(source: source), target: entry.target, readOnly: entry.readOnly))
                 }
                 guard case .volume(let name) = entry.source else { continue }
-                let key: ObjectKey = ObjectKey(namespace: task.app.namespace, name: name)
+                let key: ObjectKey = task.app.sibling(name)
                 guard try await handle.backend.state.read({ try $0.volume(key) })?.node == task.node else {
                     throw Problem(.conflict, "volume `\(key)` is no longer on the container's node")
                 }
