@@ -86,7 +86,9 @@ class ForwardAuth(NodeTest):
     def test_a_missing_service_denies_every_request(self):
         self.route("closed.test", "--forward-auth", "http://nobody:4180/")
         eventually(lambda: b"login service" in self.open("closed.test").read(), "the denial")
-        self.assertIn("login service http://nobody:4180/ does not", self.one.cli("route", "check", "closed.test", code=1).stdout)
+        self.assertIn(
+            "login service http://nobody:4180/ does not", self.one.cli("route", "check", "closed.test", code=1).stdout
+        )
         self.assertRegex(self.one.cli("why", "admin").stdout, r"login\s+service")
         self.one.cli("route", "create", "closed.test", "--forward-auth", "nobody", code=2)
 

@@ -47,7 +47,8 @@ package final class Laptop: Sendable {
             throw Self.lost
         }
         UnixSocket.removeTimeout(of: connection)
-        guard writeAll(Array("\(token)\n".utf8) + json + [UInt8(ascii: "\n")], to: connection) else { throw Self.lost }
+        let text: String = "\(token)\n\(String(decoding: json, as: UTF8.self))\n"
+        guard writeAll(Array(text.utf8), to: connection) else { throw Self.lost }
         return connection
     }
 
