@@ -29,7 +29,8 @@ class RealRelease(ReleaseTest):
         listed = dict(line.split()[::-1] for line in (self.folder / "SHA256SUMS").read_text().splitlines())
         self.assertEqual(listed, {f.name: sha256(f) for f in self.folder.iterdir() if "SHA256SUMS" not in f.name})
         for end in (
-            ".whl",
+            "_hops-*.whl",
+            "_launcher-*.whl",
             "builder-*.tar.gz",
             "postgres-tools-*.tar.gz",
             "client-*-image-*.tar",
