@@ -61,7 +61,7 @@ package struct Networks: Sendable {
         return NetworkDoctorView(paths: paths, silent: silent, nodes: nodes)
     }
 
-    /// What stops the traffic of containers on a node. Empty if the node does not answer.
+    /// The faults that block container traffic on a node. The list is empty if the node does not answer.
     func obstacles(of id: NodeID) async -> [Reason] {
         if id == backend.identity.id { return backend.networkRepair.obstacles }
         let row: NodeRow?

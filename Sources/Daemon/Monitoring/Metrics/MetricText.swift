@@ -51,7 +51,7 @@ package enum MetricText {
         return text + counters(tick, node: node)
     }
 
-    /// Of web routes, published ports and the node, since the daemon began.
+    /// The counters of web routes, published ports and the node, since the daemon started.
     private static func counters(_ tick: MetricTick, node: String) -> String {
         var text = ""
         func counter(_ name: String, _ help: String, _ value: (MetricTick.Entry) -> Int64?) {
