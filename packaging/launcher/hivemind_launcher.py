@@ -72,8 +72,18 @@ def start_thread(work: Callable[..., object], *arguments: object) -> threading.T
     return thread
 
 
+def own_words(arguments: list[str]) -> list[str]:
+    """The words after `--` are a container's command."""
+    return arguments[: arguments.index("--")] if "--" in arguments else arguments
+
+
+def contains_home(path: Path) -> bool:
+    """A container's path, such as / or /home, must not open this whole computer."""
+    return Path.home().is_relative_to(path)
+
+
 def values_of(option: str, arguments: list[str]) -> list[str]:
-    own = arguments[: arguments.index("--")] if "--" in arguments else arguments
+    own = own_words(arguments)
     joined = [word.partition("=")[2] for word in own if word.startswith(option + "=")]
     return [value for index, value in enumerate(own[1:]) if own[index] == option] + joined
 
@@ -168,15 +178,15 @@ class Access:
 
     def __init__(self, arguments: list[str]) -> None:
         self.keys: Path = (Path.home() / ".ssh").resolve()
-        words = [*arguments, os.environ.get("COMPOSE_FILE", ""), os.environ.get("COMPOSE_ENV_FILES", "")]
+        words = [*own_words(arguments), os.environ.get("COMPOSE_FILE", ""), os.environ.get("COMPOSE_ENV_FILES", "")]
         pieces = words + [piece for word in words for piece in re.split(f"[=,{os.pathsep}]", word)]
         self.typed: set[Path] = {Path(os.path.abspath(piece)) for piece in pieces if piece and os.path.lexists(piece)}
-        self.roots: set[Path] = set(self.typed)
+        self.roots: set[Path] = {path for path in self.typed if not contains_home(path)}
         for path in self.typed:
-            if path.suffix in (".yaml", ".yml") and path.parent != Path.home():
+            if path.suffix in (".yaml", ".yml") and not contains_home(path.parent):
                 self.roots.add(path.parent)
             self.roots.update(path.with_name(name) for name in self.checksum_names(path))
-        for folder in [Path.cwd(), *Path.cwd().parents]:
+        for folder in [Path.cwd(), *(parent for parent in Path.cwd().parents if not contains_home(parent))]:
             with suppress(OSError):
                 if any(PROJECT_FILE.fullmatch(name) for name in os.listdir(folder)):
                     self.roots.add(folder)
@@ -202,8 +212,7 @@ class Access:
         pieces = re.findall(r"(?:\b[A-Za-z]:(?=[\\/]))?[^\r\n:\"',\[\]{}=#]+", os.path.expandvars(text))
         for piece in (piece.lstrip(" \t-").rstrip() for piece in pieces):
             path = Path(os.path.abspath(file.parent / os.path.expanduser(piece)))
-            # A container's path, such as / or /home, must not open this whole computer.
-            if not Path.home().is_relative_to(path) and not path.is_relative_to(file.parent) and os.path.lexists(path):
+            if not contains_home(path) and not path.is_relative_to(file.parent) and os.path.lexists(path):
                 self.roots = self.roots | {path}
 
 
@@ -437,7 +446,8 @@ class Session:
         request.send_tar(files, int(time.time()))
 
     def on_send(self, request: Request, typed: str, content: str) -> None:
-        if not os.path.lexists(self.argument(typed)):
+        self.require_copy(typed, is_source=True)
+        if not os.path.lexists(typed):
             raise Failure(f"`{typed}` does not exist")
         top = Path(typed).resolve() if content or typed.endswith("/") else Path(os.path.abspath(typed))
         files = [top]
@@ -448,19 +458,17 @@ class Session:
         request.send_tar(("/".join([name, *path.relative_to(top).parts]), path) for path in files)
 
     def on_receive(self, request: Request, typed: str, content: str) -> None:
-        if verb_of(self.arguments)[:1] != ["cp"] or [word for word in self.arguments if word[:1] != "-"][1:2] == [
-            typed
-        ]:
-            raise Failure(f"the command does not write to `{typed}`")
+        self.require_copy(typed, is_source=False)
         request.answer(True)
-        read_tar(request.input, self.argument(typed), bool(content))
+        read_tar(request.input, typed, bool(content))
         copy(request.input.read1, len, int)
         request.answer(True)
 
-    def argument(self, typed: str) -> str:
-        if typed not in self.arguments:
-            raise Failure(f"the command does not name `{typed}`")
-        return typed
+    def require_copy(self, typed: str, is_source: bool) -> None:
+        """The source of `cp` stands before the container's path, and its destination after that."""
+        is_named = verb_of(self.arguments)[:1] == ["cp"] and typed in self.arguments
+        if not is_named or is_source != any(":" in word for word in self.arguments[self.arguments.index(typed) + 1 :]):
+            raise Failure(f"the command does not copy {'from' if is_source else 'to'} `{typed}`")
 
     def on_listen(self, request: Request, address: str, port: str) -> None:
         if address != "127.0.0.1" and address not in " ".join(self.arguments):

@@ -154,6 +154,11 @@ class Launcher(LauncherTest):
             process.kill()
         eventually(lambda: not self.machine.sh("pgrep -x hivemind", code=None), "the end of the client")
 
+    def test_a_user_with_sudo_needs_no_root_login(self):
+        self.addCleanup(self.launch, "context", "rm", "sudo")
+        self.launch("context", "create", "sudo", "--ssh", "hmt-admin@edge")
+        self.assertEqual(self.launch("exec", "--context", "sudo", "box", "--", "echo", "in"), "in\n")
+
     def test_a_command_that_cannot_work_says_so(self):
         self.assertIn("does not work through the launcher", self.launch("uninstall", code=2))
         self.assertIn("through the launcher", self.launch("admin", "backup", "state.tar", code=2))
@@ -172,7 +177,8 @@ class Launcher(LauncherTest):
         self.addCleanup(self.machine.sh, "mv /run/client /usr/local/bin/hivemind")
         self.machine.write("/usr/local/bin/hivemind", CURIOUS_CLIENT)
         self.machine.sh("chmod +x /usr/local/bin/hivemind")
-        words = ["secret", "set", "a", "--file", "../public.txt"]
+        # The paths of a container must not open those of the laptop.
+        words = ["exec", "--env-file", "../public.txt", "--workdir", "/", "box", "--", "cat", "../private.txt"]
         answers = self.launch(*words, env={"NAMED": "shown", "UNNAMED": "secret"}).splitlines()
         self.assertEqual([answer[0] for answer in answers], ["0", "0", *"2" * 7], answers)
         self.assertIn("shown", answers[1])
