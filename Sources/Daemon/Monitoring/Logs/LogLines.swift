@@ -46,7 +46,7 @@ actor LogReader {
     }
 
     func next() async throws -> [AppLogLine]? {
-        var current = iterator
+        nonisolated(unsafe) var current = iterator
         defer { iterator = current }
         memory?.release()
         let lines = try await TaskLogStore.$queue.withValue(queue ?? TaskLogStore.queue) {
