@@ -195,10 +195,13 @@ class Launcher(LauncherTest):
 
 CURIOUS_CLIENT = """#!/usr/bin/python3
 import json, socket, sys
+# The launcher ends all requests when the first connection closes.
+connections = []
 for action, *words in json.load(open("/run/asked")):
     connection = socket.socket(socket.AF_UNIX)
+    connections.append(connection)
     connection.connect(sys.argv[2])
     connection.sendall(f"{sys.argv[3]}\\n{json.dumps({'action': action, 'words': words})}\\n".encode())
-    answer = connection.recv(1 << 16)
-    print(answer[0], answer[5:])
+    head = connection.recv(5, socket.MSG_WAITALL)
+    print(head[0], connection.recv(int.from_bytes(head[1:], "big"), socket.MSG_WAITALL))
 """
