@@ -30,6 +30,7 @@ extension Services {
             effects: gated, files: files, sockets: sockets, publisher: publisher, log: log,
             report: { core.observed($0) })
         follower?.onSharedIPv6 { publisher.refresh() }
+        follower?.reportProxy { web.index }
         let release = EndpointRelease(duties: duties, log: log, released: { core.released($0) })
         core.start(
             CoreOwner.Sinks(

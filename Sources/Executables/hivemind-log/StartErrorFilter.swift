@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Replaces the error of runc or tini that cannot start a container. It quotes the command, with the secrets in it.
+/// Replaces the error of runc, crun or tini that cannot start a container. It quotes the command, with the secrets in it.
 struct StartErrorFilter {
-    private static let starts: [String] = ["runc create failed: ", "[FATAL tini "]
+    private static let starts: [String] = ["runc create failed: ", "executable file `", "[FATAL tini "]
 
     /// Nil before the stream's first bytes.
     private var hasFailed: Bool?

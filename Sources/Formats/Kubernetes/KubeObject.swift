@@ -41,7 +41,7 @@ package struct KubeObject: Sendable {
         "IngressClass": (.ignored, "there is only one ingress controller, the built-in one"),
         "HTTPRoute": (.refused, routes), "IngressRoute": (.refused, routes),
         "PriorityClass": (.ignored, "all containers have the same priority"),
-        "RuntimeClass": (.ignored, "all containers run with runc"),
+        "RuntimeClass": (.ignored, "all containers run with crun or runc"),
         "LimitRange": (.refused, "default limits are not supported; remove it, and set limits on the containers"),
         "ResourceQuota": (.refused, "remove it, and set the quota manually: hivemind quota set NAMESPACE --cpus 8"),
         "Endpoints": (.ignored, former), "EndpointSlice": (.ignored, former), "Event": (.ignored, former),

@@ -35,7 +35,7 @@ extension KubeSection {
         "schedulerName": .ignored("there is only one scheduler"), "priorityClassName": .ignored(equals),
         "priority": .ignored(equals), "preemptionPolicy": .ignored(equals),
         "readinessGates": .refused("only the probes of its containers decide when a pod is ready"),
-        "runtimeClassName": .changed("all containers run with runc")
+        "runtimeClassName": .changed("all containers run with crun or runc")
             .refused { !["", "runc", "crun", "nvidia"].contains($0.text) },
         "enableServiceLinks": .ignored("no environment variables are set for Services; use their DNS names", .flag),
         "overhead": .ignored(oneCluster), "os": .ignored("nodes run Linux"),

@@ -56,8 +56,7 @@ public struct ContainerHalt: Sendable {
         }
         outcome.killed = killedAt.keys.filter { !outcome.left.contains($0) }.sorted()
         // Their shims would only wait for a containerd; the log writers end with them.
-        let ended = Set(remains.known().map(\.id)).subtracting(outcome.left)
-        for shim in remains.shims() where ended.contains(shim.id) { kill(shim.pid, SIGKILL) }
+        remains.endShims(of: Set(remains.known().map(\.id)).subtracting(outcome.left))
         return outcome
     }
 

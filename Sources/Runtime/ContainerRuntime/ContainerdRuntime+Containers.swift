@@ -82,7 +82,7 @@ extension ContainerdRuntime {
             pid: pid, startedAt: found.startedAt ?? Self.now(), readiness: found.readiness)
     }
 
-    /// - Throws: the `RPCError` as it came; nothing is left behind then, except by `alreadyExists`.
+    /// - Throws: `alreadyExists` as it came. After any other error, nothing is left behind.
     private func launch(_ given: ContainerSpec) async throws -> StartedContainer {
         let reference = given.service.image
         guard let digest = given.service.imageDigest else {
@@ -104,8 +104,10 @@ extension ContainerdRuntime {
         try TaskFiles.makeDirectories("\(logStore.directory)/\(container.task.raw)")
         // With the new one, five attempts stay.
         if container.attempt > 0 { await logStore.prune(task: container.task, keepingAttempts: 4) }
+        let spec = OCISpec(container: container, image: image.config, host: host, filesDirectory: "", node: "")
+        let program: String = (try? spec.arguments().first) ?? ""
         do {
-            let mounts = try await makeRecord(container, image: image)
+            let mounts = try await makeRecord(container, image: image, program: spec.program())
             try await giveVolumes(whole.mounts + container.mounts, toGroupOf: container.service)
             var create = Containerd_Services_Tasks_V1_CreateTaskRequest()
             create.containerID = container.id.raw
@@ -129,6 +131,7 @@ extension ContainerdRuntime {
                 create.terminal = mode == .terminal
             }
             let pid = try await uninterrupted { [client, create] in try await client.call(TasksRPC.create, create).pid }
+            shims.created(container.id, pid: Int32(bitPattern: pid))
             nfs.hold(exports, for: container.id)
             if container.service.resources.reservedMemoryBytes != nil { groups.protectReservations() }
             if container.service.options?.postStartHooks != nil { try files.setNextHook(0, of: container.id) }
@@ -140,8 +143,10 @@ extension ContainerdRuntime {
             try await runPostStart(of: container)
             return StartedContainer(pid: Int32(bitPattern: pid), startedAt: startedAt, readiness: readiness)
         } catch let error as RPCError where error.code == .alreadyExists {
+            shims.abandon(container.id)
             throw error
         } catch {
+            shims.abandon(container.id)
             // Also when the caller was cancelled: a half made container must not stay.
             await Task.detached { [self] in
                 do {
@@ -156,7 +161,7 @@ extension ContainerdRuntime {
                         metadata: ["container": "\(container.id)", "error": "\(error)"])
                 }
             }.value
-            throw error
+            throw StartFailure.make(error, container: container, program: program)
         }
     }
 
@@ -170,7 +175,7 @@ extension ContainerdRuntime {
 
     /// Makes snapshot and container record. The first container of an image has to look into it for its users, and so
     /// does one with another program or a fresh volume; all others need not wait for the snapshot.
-    private func makeRecord(_ container: ContainerSpec, image: UnpackedImage) async throws -> [Containerd_Types_Mount] {
+    private func makeRecord(_ container: ContainerSpec, image: UnpackedImage, program: ProgramCheck) async throws -> [Containerd_Types_Mount] {
         // As with a bind mount, the copied files take the place of those in the image.
         let delivered = FileDelivery.all(of: container).map(\.directory)
         let seeds = container.mounts.compactMap { mount -> ImageRoot.Seed? in
@@ -179,8 +184,6 @@ extension ContainerdRuntime {
             }
             return ImageRoot.Seed(volume: source, target: mount.target)
         }
-        let program = try OCISpec(container: container, image: image.config, host: host, filesDirectory: "", node: "")
-            .program()
         if seeds.isEmpty, let (users, programs) = seen.withLock({ $0[image.topChainID] }), programs.contains(program) {
             async let mounts = Result.of { [self] in try await prepareSnapshot(container.snapshot, image: image) }
             async let record = Result.of { [self] in try await createRecord(container, image: image, users: users) }
@@ -258,18 +261,21 @@ extension ContainerdRuntime {
         user.additionalGids += edits.groups.filter { !user.additionalGids.contains($0) }
         try checkPropagation(of: service)
         let shared: SharedNamespaces = try await sharedNamespaces(of: container)
-        let document = try OCISpec(
+        var document = try OCISpec(
             container: container, image: image.config, user: user, host: host,
             filesDirectory: files.directory(container.id), memoryDirectory: memory.directory(container.id),
             devices: DeviceFiles.of(service) + edits.devices, edits: edits, node: groups.place.own,
             shared: shared, disks: DeviceFiles.disks(of: service)
         ).document()
+        document.annotations?[SharedShims.annotation] = try await shims.join(container)
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.withoutEscapingSlashes]
 
         var options = Containerd_Runc_V1_Options()
         // runc's own default is shared by every containerd of the machine.
         options.root = "\(configuration.dataDirectory)/runc"
+        // The two write the weights of disks to different files, and `CgroupFacts` knows those of runc.
+        if document.linux.resources.blockIO == nil { options.binaryName = host.crun ?? "" }
 
         var request = Containerd_Services_Containers_V1_CreateContainerRequest()
         request.container.id = container.id.raw
@@ -433,6 +439,7 @@ extension ContainerdRuntime {
 
     public func remove(_ id: ContainerID) async throws {
         try await explaining("remove container `\(id)`") {
+            try await shims.leave(id)
             try await deleteTask(id)
             await reserve.lend(for: .recovery)
             try await remains.clear(id.raw)

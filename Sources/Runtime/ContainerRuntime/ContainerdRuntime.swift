@@ -70,6 +70,7 @@ public final class ContainerdRuntime: Runtime {
     let host: HostFacts
     let files: TaskFiles
     let groups: ContainerGroups
+    let shims: SharedShims = SharedShims()
     let execGate = ExecGate()
     /// Secrets and configs of containers.
     let memory: MemoryFiles
@@ -106,6 +107,7 @@ public final class ContainerdRuntime: Runtime {
             try TaskFiles.makeDirectories("\(configuration.dataDirectory)/\(directory)")
         }
         async let loading = Blocking.run { AppArmor.load(directory: configuration.dataDirectory) }
+        async let crun = Blocking.run { Crun.find() }
         var process: ContainerdProcess?
         if configuration.containerdAddress == nil {
             let own = try ContainerdProcess(
@@ -121,6 +123,7 @@ public final class ContainerdRuntime: Runtime {
             case .loaded: host.appArmorProfile = AppArmor.profile
             case .failed(let why): host.appArmorFault = why
             }
+            host.crun = await crun
             host.forbidsNewPrivileges = configuration.forbidsNewPrivileges
             let runtime = ContainerdRuntime(configuration, client, process, host, logProgram, logger)
             do {

@@ -17,8 +17,12 @@ public struct NodeAddresses: Hashable, Codable, Sendable {
     public var chosenPublic: [IPAddress] = []
     /// In bytes, the smallest of the interfaces through which it reaches other nodes.
     public var mtu: Int?
-    /// The private networks that this node has tested. One record of each pair of nodes has their path.
+    /// The paths that this node has tested, and that `networks` does not imply. One node of a pair records it.
     public var paths: [PrivatePath] = []
+    /// The private networks that `local` of each entry is on. Another node and its address name a network.
+    public var networks: [PrivatePath]?
+    /// The paths that `networks` implies, but that have failed a test.
+    public var failed: [PrivatePath]?
 
     public init() {}
 }
@@ -43,6 +47,7 @@ public struct AddressBook: Hashable, Sendable {
     private static let mtuMin: Int = 686
 
     public var records: [NodeID: NodeAddresses]
+    public var clusterAddresses: [NodeID: IPv4Address] = [:]
 
     public init(_ records: [NodeID: NodeAddresses]) { self.records = records }
 
@@ -59,6 +64,7 @@ public struct AddressBook: Hashable, Sendable {
         }
         let ordered: [PrivatePath] = own < other ? ours + theirs : theirs + ours
         return ordered.first { here.local.contains($0.local) && there.local.contains($0.remote) }
+            ?? impliedPath(from: own, to: other)
     }
 
     public func paths(from own: NodeID) -> [PrivatePath] {
@@ -101,11 +107,15 @@ public struct AddressBook: Hashable, Sendable {
 extension StateView {
     /// Leaves out the record of a machine that is still joining.
     public func addressBook() throws -> AddressBook {
-        var records: [NodeID: NodeAddresses] = [:]
-        for record in try list(NodeAddresses.records) where try node(record.key) != nil {
-            records[record.key] = record.value
+        var book = AddressBook([:])
+        var addresses: [NodeID: String] = [:]
+        for row in try db.rows("SELECT id, address FROM nodes") { addresses[NodeID(row.text("id"))] = row.text("address") }
+        for record in try list(NodeAddresses.records) {
+            guard let address = addresses[record.key] else { continue }
+            book.records[record.key] = record.value
+            book.clusterAddresses[record.key] = IPv4Address(address)
         }
-        return AddressBook(records)
+        return book
     }
 
     /// All nodes, with the addresses at which the node `own` reaches them.

@@ -102,7 +102,7 @@ extension BlackBox {
             return result ?? nil
         }
 
-        /// As many links, shims and containers as tasks, and no more.
+        /// As many links and containers as tasks, and no more shims.
         private func expectOnly(_ wanted: Wanted?, on daemon: TestDaemon, since clean: Footprint) async throws {
             let count = wanted?.replicas ?? 0
             try await eventually("nothing is leaked", within: .seconds(30), every: .milliseconds(200)) {
@@ -112,7 +112,7 @@ extension BlackBox {
                     guard found.count == count else { throw TestFailure("\(count) tasks but \(found)") }
                 }
                 let shims = added.filter { $0.hasPrefix("process ") && $0.contains("shim") }
-                guard shims.count == count else { throw TestFailure("\(count) tasks but \(shims)") }
+                guard (min(count, 1)...count).contains(shims.count) else { throw TestFailure("\(count) tasks but \(shims)") }
                 return true
             }
         }

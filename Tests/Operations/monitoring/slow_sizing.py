@@ -120,11 +120,11 @@ class Rejected(NodeTest):
     def test_why_shows_a_resize_that_the_runtime_rejects(self):
         tools = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (tools / "reject").touch()
-        (tools / "runc").write_text(
+        (tools / "crun").write_text(
             f'#!/bin/sh\ncase " $* " in *" update "*) [ ! -e {tools}/reject ] || exit 1;; esac\n'
-            f'exec {shutil.which("runc")} "$@"\n'
+            f'exec {shutil.which("crun")} "$@"\n'
         )
-        (tools / "runc").chmod(0o755)
+        (tools / "crun").chmod(0o755)
         cluster = self.real_cluster(1, env={"PATH": f"{tools}:{os.environ['PATH']}", "HIVEMIND_TEST_SPEEDUP": "5"})
         node = cluster[0]
         node.cli("deploy", "web", "--image", cluster.import_image(), "--cpu", "1", "--memory", "32m")

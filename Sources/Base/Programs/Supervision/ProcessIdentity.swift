@@ -31,6 +31,7 @@ package struct ProcessIdentity: Hashable, Sendable {
     /// For a PID file.
     package var text: String { "\(pid) \(startTicks) \(Self.boot)\n" }
     package var isRunning: Bool { ProcessIdentity(pid: pid) == self }
+    package var parent: ProcessIdentity? { Self.fields(of: pid).flatMap { Int32($0[1]) }.flatMap(Self.init(pid:)) }
 
     /// Unlike `!isRunning`, it is false while a lack of descriptors or memory hides the answer.
     package var hasEnded: Bool {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 package import Backend
+internal import ClusterMembership
 internal import DaemonSupport
 internal import Findings
 internal import HTTPAPI
@@ -189,10 +190,14 @@ package final class Operations: Sendable {
         let open: [NodeRow] = nodes.filter {
             replies[$0.id] == nil && ($0.liveness != .down || $0.id == backend.identity.id)
         }
-        for (node, answer) in await backend.calls.answers(
-            to: ReleaseCall.servesState(index), of: open, deadline: .seconds(2))
-        {
-            if case .success(let answer) = answer { replies[node.id] = answer.isServing ? .current : .behind }
+        if !open.isEmpty, let serving = await reportedNodes(serving: index, among: nodes.count) {
+            for node in open where node.liveness == .ready { replies[node.id] = .behind }
+            for id in serving { replies[id] = .current }
+        } else {
+            let call: ReleaseCall = .servesState(index)
+            for case (let node, .success(let answer)) in await backend.calls.answers(to: call, of: open, deadline: .seconds(2)) {
+                replies[node.id] = answer.isServing ? .current : .behind
+            }
         }
         confirm(index, by: replies.filter { $0.value == .current }.map(\.key))
         let progress: [NodeProgress] = nodes.map {
@@ -201,6 +206,15 @@ package final class Operations: Sendable {
                 hasOldTasks: homes.contains($0.id))
         }
         return NodeProgress.status(of: progress, elapsed: elapsed)
+    }
+
+    /// A large cluster asks the leader, so that a deploy does not call every node. A small one saves the wait for reports.
+    /// - Returns: nil if the nodes must be asked.
+    private func reportedNodes(serving index: UInt64, among count: Int) async -> [NodeID]? {
+        guard ClusterSize(nodes: count).isLarge, let level = try? await backend.state.read({ try $0.meta().level }),
+            level >= .level9
+        else { return nil }
+        return (try? await backend.duties().ask(.nodesServing(index), deadline: .seconds(2)).nodes) ?? []
     }
 
     private func routeStatus(after rollout: RolloutRow) async throws -> ReleaseStatus {

@@ -53,6 +53,11 @@ package struct JoinRequests: Sendable {
         answer.featureLevel = meta.level.rawValue
         guard let knock = question.knock else {
             answer.findings = Self.objections(to: question, nodes, meta.level)
+            if meta.level >= .level9 {
+                let ready: [NodeRow] = nodes.filter { $0.liveness == .ready }.shuffled()
+                let members: [NodeRow] = ready.filter { meta.configuration.membership.contains($0.member) }
+                answer.sample = book.sample(of: ready.map(\.id), members: members.map(\.id))
+            }
             return answer
         }
         answer.knocks = await withTaskGroup(of: (String, KnockAnswer?).self) { [calls = backend.calls] group in
@@ -99,7 +104,7 @@ package struct JoinRequests: Sendable {
 
     /// Lets a machine join. The leader decides, whichever node was asked.
     package func admit(_ application: JoinApplication) async throws -> JoinWelcome {
-        guard let welcome = try await backend.duties().ask(.admit(application)).welcome else {
+        guard let welcome = try await backend.duties().ask(.admit(application), deadline: .seconds(45)).welcome else {
             throw Problem(.internal, "the leader accepted the node but did not return the join details")
         }
         return welcome

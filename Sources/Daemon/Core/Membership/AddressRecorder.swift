@@ -12,10 +12,13 @@ package struct AddressRecorder: NodeLoop {
     /// After a test that has found no private network.
     private static let searchInterval: Duration = .seconds(300)
     private static let testsPerRoundMax: Int = 8
+    /// On each private network, a node watches this many others.
+    private static let neighbours: Int = 3
+    /// Between two tests of a further node on such a network.
+    private static let sampleInterval: Duration = .seconds(60)
 
     private struct Test {
         var node: NodeRow
-        var other: NodeEndpoint
         var ways: [NodeEndpoint.Way]
         var isInUse: Bool
     }
@@ -31,6 +34,7 @@ package struct AddressRecorder: NodeLoop {
     private let networking: any Networking
     private let log: Logger
     private var nextLook: ContinuousClock.Instant = .now
+    private var nextSample: ContinuousClock.Instant = .now + Self.sampleInterval
     private var lastTests: [NodeID: (ways: [NodeEndpoint.Way], next: ContinuousClock.Instant)] = [:]
 
     package init(
@@ -63,7 +67,7 @@ package struct AddressRecorder: NodeLoop {
         if let own {
             try await updatePaths(in: &record, own)
         } else {
-            (record.paths, record.mtu) = ([], nil)
+            (record.paths, record.networks, record.failed, record.mtu) = ([], nil, nil, nil)
         }
         if record != before {
             let change = ChangeRecords([try NodeAddresses.records.put(id, record, over: old)])
@@ -71,7 +75,7 @@ package struct AddressRecorder: NodeLoop {
         }
         nextLook = .now + Self.lookInterval
         // The wait for a write has a limit, so an idle node still notices a new address or MTU.
-        return record.paths.isEmpty ? .onWrite : .onTimer
+        return lastTests.isEmpty ? .onWrite : .onTimer
     }
 
     private func detectPublic() -> [IPAddress] {
@@ -88,25 +92,28 @@ package struct AddressRecorder: NodeLoop {
         let hasOneWay: Bool = own.local == [own.address] && !own.address.isPrivate
         var used: [IPv4Address] = []
         if hasOneWay {
-            record.paths = []
+            (record.paths, record.networks, record.failed) = ([], nil, nil)
         } else {
-            var (book, nodes, port) = try await state.read {
-                (try $0.addressBook(), try $0.nodes(), try $0.settings().underlayPort)
+            var (book, nodes, port, level) = try await state.read {
+                (try $0.addressBook(), try $0.nodes(), try $0.settings().underlayPort, try $0.meta().level)
             }
             book.records[id] = record
             record.paths = record.paths.filter { book.path(from: id, to: $0.node) == $0 }
+            record.failed?.removeAll { book.records[$0.node]?.local.contains($0.remote) != true }
+            book.records[id] = record
+            if level >= .level9 { book.foldPaths(of: id) }
             let tester = PathTester(own: own, port: port, mtu: book.mtu, calls: calls, networking: networking)
-            for test in dueTests(nodes, book, own, ours: record.paths) {
+            for test in dueTests(nodes, book, own) {
                 let way: NodeEndpoint.Way? = await perform(test, tester)
                 let interval: Duration = way == nil ? Self.searchInterval : .zero
                 lastTests[test.node.id] = (test.ways, .now + interval)
-                record.paths.removeAll { $0.node == test.node.id }
-                if let way {
-                    record.paths.append(PrivatePath(node: test.node.id, local: way.local, remote: way.remote))
-                }
+                let tested: NodeEndpoint.Way = way ?? test.ways[0]
+                let path = PrivatePath(node: test.node.id, local: tested.local, remote: tested.remote)
+                if way == nil || !test.isInUse { book.record(path, from: id, works: way != nil) }
             }
+            if level >= .level9 { book.foldPaths(of: id) }
+            record = book.records[id] ?? record
             record.paths.sort { $0.node < $1.node }
-            book.records[id] = record
             used = book.paths(from: id).map(\.local)
             lastTests = lastTests.filter { book.records[$0.key] != nil }
         }
@@ -114,18 +121,36 @@ package struct AddressRecorder: NodeLoop {
         record.mtu = own.mtu(using: used) ?? record.mtu
     }
 
-    /// A node watches the paths in its own record. Of two nodes without a path, the one with the lower ID searches.
-    private func dueTests(_ nodes: [NodeRow], _ book: AddressBook, _ own: NodeEndpoint, ours: [PrivatePath]) -> [Test] {
+    /// The paths in its own record, and on each network those to the nodes with the next IDs.
+    private mutating func watchedPaths(_ book: AddressBook, ready: Set<NodeID>) -> [PrivatePath] {
+        let id: NodeID = identity.id
+        let all: [PrivatePath] = book.paths(from: id).filter { ready.contains($0.node) }
+        let implied: [PrivatePath] = all.filter { book.impliedPath(from: id, to: $0.node) == $0 }
+        let ring: [PrivatePath] = implied.filter { $0.node > id } + implied.filter { $0.node < id }
+        var watched: [PrivatePath] = book.records[id]?.paths ?? []
+        for paths in Dictionary(grouping: ring, by: \.local).values { watched += paths.prefix(Self.neighbours) }
+        if nextSample <= .now, let sample = ring.randomElement() {
+            nextSample = .now + Self.sampleInterval
+            watched.append(sample)
+        }
+        return watched
+    }
+
+    /// Of two nodes without a path, the one with the lower ID searches, and so does one that has seen the path fail.
+    private mutating func dueTests(_ nodes: [NodeRow], _ book: AddressBook, _ own: NodeEndpoint) -> [Test] {
         let now: ContinuousClock.Instant = .now
+        let watched: [PrivatePath] = watchedPaths(book, ready: Set(nodes.filter { $0.liveness == .ready }.map(\.id)))
+        let failed: [PrivatePath] = book.records[identity.id]?.failed ?? []
         var due: [(test: Test, since: ContinuousClock.Instant)] = []
         for node in nodes where node.id != identity.id && node.liveness == .ready {
             guard let address = IPv4Address(node.address), let there = book.records[node.id] else { continue }
-            var test = Test(
-                node: node, other: NodeEndpoint(address: address, local: there.local), ways: [], isInUse: false)
-            if let path = ours.first(where: { $0.node == node.id }) {
-                (test.ways, test.isInUse) = ([NodeEndpoint.Way(local: path.local, remote: path.remote)], true)
+            var test = Test(node: node, ways: [], isInUse: false)
+            if let path = (failed + watched).first(where: { $0.node == node.id }) {
+                test.ways = [NodeEndpoint.Way(local: path.local, remote: path.remote)]
+                test.isInUse = !failed.contains(path)
             } else if identity.id < node.id, book.path(from: identity.id, to: node.id) == nil {
-                test.ways = own.privateWays(to: test.other, source: HostAddresses.source)
+                let other = NodeEndpoint(address: address, local: there.local)
+                test.ways = own.privateWays(to: other, source: HostAddresses.source)
             }
             let since: ContinuousClock.Instant =
                 lastTests[node.id].flatMap { $0.ways == test.ways ? $0.next : nil } ?? nextLook

@@ -4,7 +4,7 @@ internal import DaemonSupport
 internal import Model
 internal import Store
 
-/// Tests the connections between this machine, at one cluster address, and every node. Both sides send real packets.
+/// Tests the connections between this machine, at one cluster address, and a sample of the nodes. Both sides send real packets.
 struct JoinTrial: Sendable {
     struct Outcome: Sendable {
         var findings: [JoinFinding] = []
@@ -29,9 +29,13 @@ struct JoinTrial: Sendable {
         /// By the name of the node.
         var heard: [String: Knocks] = [:]
         var closedPorts: [String: [Int]] = [:]
+        /// Until the nodes' results came.
+        var duration: Duration = .zero
     }
 
     private static let knockLimit: Duration = .seconds(3)
+    /// For this long, a round that the cluster answers late does not count as a failure.
+    private static let patience: Duration = .seconds(90)
 
     let preflight: Preflight
     let joining: Joining
@@ -44,15 +48,20 @@ struct JoinTrial: Sendable {
     /// - Parameter passes: a busy machine or a new network may lose packets once; a firewall does so again.
     func run(passes: Int) async -> Outcome {
         await listening { (nonce: [UInt8], usable: NodeEndpoint, ports: [Int]) async throws(Stop) -> Outcome in
-            var pending: [[Attempt]] = known.nodes.map { (node: PreflightAnswer.Node) -> [Attempt] in
+            var pending: [[Attempt]] = known.testedNodes.map { (node: PreflightAnswer.Node) -> [Attempt] in
                 let ways: [NodeEndpoint.Way] =
                     node.endpoint.map { usable.privateWays(to: $0, source: HostAddresses.source) } ?? []
                 let pass: [Attempt] = ways.map { Attempt(node: node, way: $0) } + [Attempt(node: node)]
                 return Array(repeatElement(pass, count: passes).joined())
             }
             var (outcome, failed, failures) = (Outcome(), [Attempt](), Round())
+            let end: ContinuousClock.Instant = .now + Self.patience
+            var limit: Duration = Self.knockLimit
             while !pending.isEmpty {
-                let round: Round = try await perform(pending.map { $0[0] }, nonce, ports)
+                let round: Round = try await perform(pending.map { $0[0] }, nonce, ports, within: limit)
+                // A busy node may have begun its side of the test when this side had ended.
+                let isLate: Bool = round.duration > limit && .now < end
+                if isLate { limit = min(round.duration * 2, .seconds(20)) }
                 pending = pending.compactMap { (attempts: [Attempt]) -> [Attempt]? in
                     let (attempt, name) = (attempts[0], attempts[0].node.name)
                     if attempt.way == nil, round.knocks[name]?.closed.isEmpty == true { outcome.isReached = true }
@@ -62,6 +71,7 @@ struct JoinTrial: Sendable {
                         }
                         return nil
                     }
+                    if isLate { return attempts }
                     guard attempts.count == 1 else { return Array(attempts.dropFirst()) }
                     failed.append(attempt)
                     failures.knocks[name] = round.knocks[name]
@@ -78,7 +88,7 @@ struct JoinTrial: Sendable {
     /// Whether some node reaches this machine at its cluster address, even if all have a private network.
     func isReachedAtClusterAddress() async -> Bool {
         await listening { (nonce: [UInt8], _: NodeEndpoint, ports: [Int]) async throws(Stop) -> Outcome in
-            let round: Round = try await perform(known.nodes.map { Attempt(node: $0) }, nonce, ports)
+            let round: Round = try await perform(known.testedNodes.map { Attempt(node: $0) }, nonce, ports, within: Self.knockLimit)
             return Outcome(isReached: round.knocks.values.contains { $0.closed.isEmpty })
         }.isReached
     }
@@ -105,7 +115,7 @@ struct JoinTrial: Sendable {
         return outcome
     }
 
-    private func perform(_ attempts: [Attempt], _ nonce: [UInt8], _ ports: [Int]) async throws(Stop) -> Round {
+    private func perform(_ attempts: [Attempt], _ nonce: [UInt8], _ ports: [Int], within limit: Duration) async throws(Stop) -> Round {
         var question: PreflightQuestion = preflight.question
         let usual = KnockCall(address: own.address, ports: ports, nonce: Hexadecimal.text(nonce))
         question.knock = usual
@@ -118,22 +128,26 @@ struct JoinTrial: Sendable {
             question.knocks?[attempt.node.name] = call
         }
         let asked: PreflightQuestion = question
-        async let answer: PreflightAnswer = joining.check(asked)
+        let start: ContinuousClock.Instant = .now
+        async let answer: (PreflightAnswer, ContinuousClock.Instant) = (joining.check(asked), .now)
         async let closed: [String: [Int]] = closedPorts(attempts.map(\.target))
         var round = Round()
-        do { round.heard = try await knock(attempts, nonce) } catch {
+        do { round.heard = try await knock(attempts, nonce, within: limit) } catch {
             let reason: Reason = reason(for: error)
             throw Stop(finding: JoinFinding(.address, .conflict, reason.message, hint: reason.hint))
         }
         round.closedPorts = await closed
-        do { round.knocks = try await answer.knocks } catch { throw Stop(finding: Preflight.finding(of: error)) }
+        do {
+            let (results, time) = try await answer
+            (round.knocks, round.duration) = (results.knocks, time - start)
+        } catch { throw Stop(finding: Preflight.finding(of: error)) }
         return round
     }
 
     /// The MTU that the cluster would have with this machine. Nil if its nodes are too old to agree on one.
     private func mtu(from local: IPv4Address) -> Int? { known.mtu.map { min($0, own.mtu(using: [local]) ?? $0) } }
 
-    private func knock(_ attempts: [Attempt], _ nonce: [UInt8]) async throws -> [String: Knocks] {
+    private func knock(_ attempts: [Attempt], _ nonce: [UInt8], within limit: Duration) async throws -> [String: Knocks] {
         try await withThrowingTaskGroup(of: [String: Knocks].self) { group in
             for (local, attempts) in Dictionary(grouping: attempts, by: { $0.way?.local ?? own.local[0] }) {
                 group.addTask {
@@ -141,7 +155,7 @@ struct JoinTrial: Sendable {
                     end.mtuLimit = mtu(from: local)
                     let targets: [PreflightAnswer.Node] = attempts.map(\.target)
                     let heard: [IPv4Address: Knocks] = try await preflight.networking.knock(
-                        targets.compactMap { IPv4Address($0.address) }, from: end, nonce: nonce, within: Self.knockLimit
+                        targets.compactMap { IPv4Address($0.address) }, from: end, nonce: nonce, within: limit
                     )
                     var named: [String: Knocks] = [:]
                     for node in targets { named[node.name] = IPv4Address(node.address).flatMap { heard[$0] } }

@@ -11,8 +11,12 @@ internal import X509
 package struct Joining: Sendable {
     static let attemptLimits = HTTPLimits(
         connect: .seconds(3), total: .seconds(15), stall: .seconds(15), bodyBytesMax: 1 << 20)
+    /// An admission cannot be repeated, so the machine waits for a busy cluster.
+    private static let answerLimits: HTTPLimits = HTTPLimits(connect: .seconds(10), total: .seconds(55), stall: nil, bodyBytesMax: 1 << 20)
 
     package static let patience = Duration.seconds(8)
+    /// For a cluster that answers, but is too busy.
+    private static let busyPatience: Duration = .seconds(90)
 
     /// Its addresses are tried in order.
     package private(set) var token: JoinToken
@@ -45,9 +49,9 @@ package struct Joining: Sendable {
     /// Asks once, at one address of the token.
     /// - Returns: nil if that fails for any reason.
     func check(_ question: PreflightQuestion, at address: String) async -> PreflightAnswer? {
-        var faults: [String] = []
+        var (faults, isBusy): ([String], Bool) = ([], false)
         guard let body = try? JSON.encode(signed(question)),
-            let found = try? await attempt("/v1/join/check", Array(body), at: [address], &faults)
+            let found = try? await attempt("/v1/join/check", Array(body), at: [address], &faults, &isBusy)
         else { return nil }
         return try? JSON.decode(PreflightAnswer.self, from: found.body)
     }
@@ -70,13 +74,14 @@ package struct Joining: Sendable {
         answer: Answer, address: String
     ) {
         let body = Array(try JSON.encode(question))
-        let end = ContinuousClock.now + Self.patience
+        let start: ContinuousClock.Instant = .now
+        var isBusy: Bool = false
         while true {
             var faults: [String] = []
-            if let found = try await attempt(path, body, at: token.addresses, &faults) {
+            if let found = try await attempt(path, body, at: token.addresses, &faults, &isBusy) {
                 return (try JSON.decode(Answer.self, from: found.body), found.address)
             }
-            guard ContinuousClock.now < end else {
+            guard .now - start < (isBusy ? Self.busyPatience : Self.patience) else {
                 throw Problem(
                     .noLeader, "cannot join through any node of the cluster: \(faults.joined(separator: "; "))",
                     hint:
@@ -88,7 +93,7 @@ package struct Joining: Sendable {
         }
     }
 
-    private func attempt(_ path: String, _ question: [UInt8], at addresses: [String], _ faults: inout [String])
+    private func attempt(_ path: String, _ question: [UInt8], at addresses: [String], _ faults: inout [String], _ isBusy: inout Bool)
         async throws -> (body: Data, address: String)?
     {
         for address in addresses {
@@ -107,8 +112,9 @@ package struct Joining: Sendable {
                         method: "POST", url: "https://\(address)\(path)",
                         headers: ["Content-Type": "application/json"],
                         body: .bytes(question),
-                        limits: Self.attemptLimits, followsRedirects: false, trust: .authority(authority)))
+                        limits: Self.answerLimits, followsRedirects: false, trust: .authority(authority)))
             } catch {
+                if (error as? HTTPError)?.code == .timeout { isBusy = true }
                 faults.append("\(address): \(error)")
                 continue
             }
@@ -118,7 +124,8 @@ package struct Joining: Sendable {
                 (try? JSON.decode(Problem.self, from: body))
                 ?? Problem(.internal, "\(address) responded with HTTP status \(answer.status)")
             // Anybody else would refuse for the same reason; only being without a leader may pass.
-            guard problem.code == .noLeader || problem.code == .busy else { throw problem }
+            guard [.noLeader, .busy, .deadlineExceeded].contains(problem.code) else { throw problem }
+            if problem.code != .noLeader { isBusy = true }
             faults.append("\(address): \(problem.detail)")
         }
         return nil

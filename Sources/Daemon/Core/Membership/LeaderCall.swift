@@ -19,6 +19,8 @@ package enum LeaderCall: Codable, Sendable {
     case report(NodeReport)
     /// Have the rules of all nodes that answer come as far as the state at this index?
     case isReleased(UInt64)
+    /// Which nodes have reported that they serve the state at this index? It needs `FeatureLevel.level9`.
+    case nodesServing(UInt64)
     /// Make an authority that takes the place of the present one.
     case rotateAuthority
 }
@@ -30,6 +32,8 @@ package struct NodeReport: Codable, Sendable {
     package var certificate: NodeCertificate?
     /// Its names and rules follow the state at this index. Nil from builds that do not say so.
     package var inForce: UInt64?
+    /// Its web proxy also follows the state at this index. The previous release leaves it out.
+    var served: UInt64?
     /// Its containers have IPv6. Nil for one without, or that does not say so.
     var hasIPv6: Bool?
     /// Of its system clock, in milliseconds since 1970. Nil from builds that do not say so.
@@ -49,6 +53,7 @@ package struct LeaderAnswer: Codable, Sendable {
     /// PEM, all that are believed.
     package var authorities: [String]?
     package var isReleased: Bool?
+    package var nodes: [NodeID]?
     /// Of a report that has IPv6: whether every node that answers has it. Nil: not known yet.
     var isIPv6Shared: Bool?
     /// Of a report: the cluster's time in milliseconds since 1970. Nil until the leader has compared it with the voters' clocks.

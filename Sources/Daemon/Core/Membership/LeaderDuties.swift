@@ -117,6 +117,7 @@ package final class LeaderDuties: Service {
             if watched({ $0.isTimeChecked }) == true { answer.time = Clock.now().milliseconds }
             return answer
         case .isReleased(let index): return try await tallied { LeaderAnswer(isReleased: $0.isReleased(index)) }
+        case .nodesServing(let index): return try await tallied { LeaderAnswer(nodes: $0.nodes(serving: index)) }
         case .rotateAuthority:
             try await addAuthority()
             return LeaderAnswer()
@@ -217,7 +218,7 @@ package final class LeaderDuties: Service {
     /// The record comes first: a node that has the row but not the record may have no way to the new node.
     private func add(_ node: NodeRow, _ application: JoinApplication) async throws {
         func propose(_ change: Change) async throws {
-            try await core.propose(change, as: .duty("membership"), deadline: Self.callDeadline)
+            try await core.propose(change, as: .duty("membership"), deadline: .seconds(20))
         }
         let admission: Change = .admitNode(AdmitNode(token: application.tokenId, node: node))
         let (token, isKnown, orphans) = try await state.read { (view: StateView) -> (JoinTokenRow?, Bool, [NodeID]) in
@@ -236,6 +237,11 @@ package final class LeaderDuties: Service {
         record.local = Array(given.local.prefix(NodeAddresses.addressesMax))
         record.paths = Array(given.paths.prefix(Self.pathsMax))
         record.mtu = given.mtu
+        var (book, level) = try await state.read { (try $0.addressBook(), try $0.meta().level) }
+        book.records[node.id] = record
+        book.clusterAddresses[node.id] = IPv4Address(node.address)
+        if level >= .level9 { book.foldPaths(of: node.id) }
+        record = book.records[node.id] ?? record
         // Failed joins leave their records behind.
         let cleanup: [ChangeRecords.Item] = orphans.filter { $0 != node.id }.prefix(50).map {
             NodeAddresses.records.delete($0)
@@ -419,6 +425,7 @@ package final class LeaderDuties: Service {
         watched { watch in
             watch.detector.heard(of: report.node, at: Clock.monotonic())
             watch.tally.heard(of: report.node, inForce: report.inForce ?? .max, hasIPv6: report.hasIPv6 == true)
+            watch.tally.served[report.node] = report.served
             if let time = report.now, let roundTrip = report.roundTrip {
                 watch.clocks.heard(
                     of: report.node, time: time, roundTrip: roundTrip, now: Clock.now(), at: Clock.monotonic())

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
 package import Model
+internal import Store
 
 /// The addresses at which a node, or a machine that wants to join, accepts other nodes.
 package struct NodeEndpoint: Hashable, Sendable {
@@ -33,9 +34,7 @@ package struct NodeEndpoint: Hashable, Sendable {
         for remote in other.local where remote.isPrivate && !local.contains(remote) {
             guard let from = source(remote), local.contains(from), from.isPrivate else { continue }
             let clusterAddresses: Int = (from == address ? 1 : 0) + (remote == other.address ? 1 : 0)
-            // Nodes that have public addresses do not take a detour through a VPN such as Tailscale.
-            let isLocalNetwork: Bool = from.isOfLocalNetwork && remote.isOfLocalNetwork
-            guard clusterAddresses == 1 || (clusterAddresses == 0 && isLocalNetwork) else { continue }
+            guard AddressBook.isShortcut(from, remote, clusterAddresses: clusterAddresses) else { continue }
             ways.append(Way(local: from, remote: remote))
         }
         return Array(ways.prefix(Self.waysMax))

@@ -20,6 +20,8 @@ package final class NodeFollower: Service {
         var changed: @Sendable () -> Void = {}
     }
 
+    private struct Proxy: Sendable { var index: @Sendable () -> UInt64 = { 0 } }
+
     struct EncryptionProgress: Sendable {
         /// Of the state that was applied last.
         var index: UInt64 = 0
@@ -60,6 +62,7 @@ package final class NodeFollower: Service {
     private let newsInput: AsyncStream<Void>.Continuation
     private let encryption: Mutex<EncryptionProgress> = Mutex(EncryptionProgress())
     private let inForce = Atomic<UInt64>(0)
+    private let proxy: Mutex<Proxy> = Mutex(Proxy())
     private let sharedIPv6: Mutex<SharedIPv6> = Mutex(SharedIPv6())
 
     package init(
@@ -92,6 +95,9 @@ package final class NodeFollower: Service {
         let (old, _) = inForce.max(index, ordering: .relaxed)
         if old < index { newsInput.yield() }
     }
+
+    /// - Parameter index: of the state that the web proxy follows.
+    package func reportProxy(_ index: @escaping @Sendable () -> UInt64) { proxy.withLock { $0.index = index } }
 
     /// Why this node's containers do not reach those of others; nil while they do.
     package var condition: String? {
@@ -299,12 +305,13 @@ package final class NodeFollower: Service {
         try await state.read { [own] view in
             let meta = try view.meta()
             let membership = meta.configuration.membership
+            let book: AddressBook = try view.addressBook()
             return Known(
                 nodes: try view.nodes(),
                 removed: Set(try view.removedNodes().map(\.member)).union(membership.removed), membership: membership,
                 formerCluster: meta.previousClusterID.isEmpty ? nil : meta.previousClusterID,
-                isSucceeding: meta.isSucceeding, settings: try view.settings(), remotes: try view.remoteNodes(of: own),
-                addresses: try view.addressBook(), index: meta.appliedIndex)
+                isSucceeding: meta.isSucceeding, settings: try view.settings(), remotes: try view.remoteNodes(of: own, in: book),
+                addresses: book, index: meta.appliedIndex)
         }
     }
 
@@ -347,12 +354,13 @@ package final class NodeFollower: Service {
             do {
                 let hasIPv6 = await networking.twins() != nil
                 let begun = Clock.monotonic()
+                let index: UInt64 = inForce.load(ordering: .relaxed)
                 let skew: Int64 = Clock.skew()
                 let answer = try await duties.ask(
                     .report(
                         NodeReport(
                             node: own, certificate: showsCertificate ? certificate : nil,
-                            inForce: inForce.load(ordering: .relaxed), hasIPv6: hasIPv6 ? true : nil,
+                            inForce: index, served: min(index, proxy.withLock { $0 }.index()), hasIPv6: hasIPv6 ? true : nil,
                             now: WallClock.system, skew: skew == 0 ? nil : skew, roundTrip: roundTrip)),
                     deadline: Self.reportInterval * 2)
                 roundTrip = Clock.monotonic() - begun

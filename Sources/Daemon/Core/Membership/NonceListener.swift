@@ -88,6 +88,7 @@ package struct NonceListener: Sendable {
         channel.eventLoop.scheduleTask(in: limit) { heard.succeed([]) }
         do {
             let bytes = try await heard.futureResult.get()
+            if bytes.isEmpty { return "\(host) accepts the connection, but does not answer as this machine would" }
             return bytes == nonce ? nil : "another program responds at \(host)"
         } catch { return why(error) }
     }

@@ -64,6 +64,8 @@ package struct PreflightAnswer: Codable, Sendable {
     /// UDP, of what nodes encrypt for one another; nil: they do not.
     var encryptionPort: UInt16?
     package var nodes: [Node]
+    /// The nodes with which the machine tests its connections. Nil for all.
+    package var sample: [NodeID]?
     /// By name of the node; of those that could be asked.
     package var knocks: [String: KnockAnswer]
     /// The address from which the request came. It differs from the machine's own behind NAT.
@@ -84,6 +86,8 @@ package struct PreflightAnswer: Codable, Sendable {
         self.nodes = nodes
         self.knocks = knocks
     }
+
+    var testedNodes: [Node] { nodes.filter { node in sample?.contains { $0 == node.id } ?? true } }
 
     /// UDP, of what comes over the network between the machines.
     package var underlayPort: UInt16 { encryptionPort ?? overlayPort ?? OverlayEnd.standardPort }
@@ -175,7 +179,7 @@ package struct Preflight: Sendable {
             findings.append(JoinFinding(.encryption, problem.code, problem.detail, hint: problem.hint))
         }
         return Report(
-            findings: findings + found.findings, nodes: answer.nodes.map(\.name).sorted(), own: found.own,
+            findings: findings + found.findings, nodes: answer.testedNodes.map(\.name).sorted(), own: found.own,
             joining: joining)
     }
 

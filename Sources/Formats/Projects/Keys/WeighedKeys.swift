@@ -59,10 +59,10 @@ enum WeighedKeys {
         case "runtime":
             let name = service["runtime"]?.text ?? ""
             if ["runc", "crun", "io.containerd.runc.v2"].contains(name) { return (.honoured, "") }
-            guard name == "nvidia" else { return (.refused, "only runc is supported; remove the key to use it") }
+            guard name == "nvidia" else { return (.refused, "only crun and runc are supported; remove the key") }
             // It was the way to GPUs before there was one in Compose files.
             if !service.deviceRequests.isEmpty { return (.honoured, "") }
-            return (.changed, "all containers run with runc; add `gpus: all` to use GPUs")
+            return (.changed, "all containers run with crun or runc; add `gpus: all` to use GPUs")
         case "pull_policy":
             switch service.pullPolicy ?? "missing" {
             case "always", "missing", "never": return (.honoured, "")

@@ -22,6 +22,9 @@ struct HostFacts: Hashable, Sendable {
     /// A program without needs that may be the first process of any container.
     var initProgram: String?
 
+    /// Nil where runc must run the containers.
+    var crun: String?
+
     /// Of the node; 0 if unknown.
     var memoryBytes: Int64 = 0
 

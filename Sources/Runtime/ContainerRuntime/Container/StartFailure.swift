@@ -1,19 +1,42 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import BaseText
 internal import GRPCCore
 internal import Model
 
 /// Reads out of containerd's and runc's text why a container did not start. Their failures all have code `unknown`, so
-/// the text is all there is; it is matched on the fragments runc 1.1 to 1.3 share.
+/// the text is all there is; it is matched on the fragments runc 1.1 to 1.3 share, and crun's is translated to them.
 enum StartFailure {
-    /// - Parameter command: the program asked for, for the message.
-    static func make(_ error: any Error, container: ContainerSpec) -> any Error {
+    /// crun's fragments, and those of runc for the same failure.
+    private static let crunWords: [(String, String)] = [
+        ("executable file `", "exec: \""), ("` not found in $PATH", "\": executable file not found in $PATH"),
+        ("` not found: ", "\": "), ("` exists but not executable", "\": permission denied"),
+        ("the path `", "exec: \""), ("` is not a regular file", "\": is a directory"),
+        ("open executable: Permission denied", "exec: \"PROGRAM\": permission denied"),
+        ("open executable: Operation not permitted", "exec: \"PROGRAM\": is a directory"),
+        ("error stat'ing file `", "error mounting \""), ("cannot stat `", "error mounting \""),
+        ("mount `", "error mounting \""), ("chdir `", "chdir to cwd \""), ("open `/run/netns", "open /run/netns"),
+    ]
+
+    /// - Parameter program: crun does not name one that it cannot open.
+    static func inRuncWords(_ text: String, program: String) -> String {
+        // runc's own text quotes the command, which may hold anything.
+        guard !text.contains("exec: \"") else { return text }
+        let name: String = HiddenValues.program(of: program)
+        let translated: String = crunWords.reduce(text) { text, words in
+            text.replacingBytes(words.0, with: words.1.replacingBytes("PROGRAM", with: name))
+        }
+        return translated.replacingBytes("`", with: "\"")
+    }
+
+    static func make(_ error: any Error, container: ContainerSpec, program: String = "") -> any Error {
         guard let error = error as? RPCError, !RuntimeError.isCancellation(error) else {
             return RuntimeError.make(error, doing: "start container `\(container.id)`")
         }
         switch error.code {
         case .unknown, .internalError, .invalidArgument, .failedPrecondition, .notFound:
             // `reason` splits the text at colons and quotes, after which a secret in it could not be found.
-            return RuntimeError(reason(text: withoutArguments(SecretFilter(container.files).hide(in: error.message))))
+            let text: String = inRuncWords(SecretFilter(container.files).hide(in: error.message), program: program)
+            return RuntimeError(reason(text: withoutArguments(text)))
         default:
             return RuntimeError.make(error, doing: "start container `\(container.id)`")
         }
@@ -25,7 +48,7 @@ enum StartFailure {
             HiddenValues.program(of: line) != line
         else { return text }
         let causes: [String] = ["executable file not found", "no such file or directory", "permission denied"]
-        let cause: String = causes.first(where: text.contains) ?? "cannot be executed"
+        let cause: String = causes.first(where: text.lowercased().contains) ?? "cannot be executed"
         return "\(text[..<mark.upperBound])\(HiddenValues.program(of: line))\": \(cause)"
     }
 

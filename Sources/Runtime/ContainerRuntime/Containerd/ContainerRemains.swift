@@ -29,7 +29,8 @@ struct ContainerRemains: Sendable {
         var ids = Set(Self.names(states))
         if let bundles { ids.formUnion(Self.names(bundles)) }
         guard !ids.isEmpty else { return [] }
-        let held = Set(shims().map(\.id))
+        let living: Set<String> = Set(shims().map(\.id))
+        let held: Set<String> = living.union(known().filter { !living.isDisjoint(with: $0.shimNames) }.map(\.id))
         var failure: RuntimeError?
         let dead = ids.subtracting(held).sorted()
         for id in dead { do { try await remove(id) } catch { failure = failure ?? error } }
@@ -45,8 +46,16 @@ struct ContainerRemains: Sendable {
     /// Ends and removes what is left of one container that containerd does not know any more.
     func clear(_ id: String) async throws(RuntimeError) {
         guard exist(id) else { return }
-        for shim in shims() where shim.id == id { kill(shim.pid, SIGKILL) }
+        endShims(of: [id])
         try await remove(id)
+    }
+
+    /// Kills the shims of these containers, except those that have others.
+    func endShims(of ids: Set<String>) {
+        let all: [RuncState] = known()
+        let needed: [String] = all.filter { !ids.contains($0.id) }.flatMap(\.shimNames)
+        let names: Set<String> = ids.union(all.flatMap(\.shimNames)).subtracting(needed)
+        for shim in shims() where names.contains(shim.id) { kill(shim.pid, SIGKILL) }
     }
 
     /// The shims of this machine. Callers match them with the IDs in the data directory, which no other container has. A copy

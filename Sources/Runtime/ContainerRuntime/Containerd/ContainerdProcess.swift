@@ -155,7 +155,7 @@ actor ContainerdProcess {
             hint: "see its log: \(files.log)")
     }
 
-    private static func find(_ name: String, package: String) throws(RuntimeError) -> String {
+    static func find(_ name: String, package: String) throws(RuntimeError) -> String {
         for directory in pathDirectories() where access("\(directory)/\(name)", X_OK) == 0 {
             return "\(directory)/\(name)"
         }

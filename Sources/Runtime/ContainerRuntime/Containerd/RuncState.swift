@@ -4,7 +4,7 @@ internal import FoundationEssentials
 internal import Glibc
 internal import Programs
 
-/// What runc wrote down of a container: enough to end it when neither containerd nor its shim can.
+/// What runc or crun wrote down of a container: enough to end it when neither containerd nor its shim can.
 struct RuncState: Hashable, Sendable {
     var id: String
     var process: ProcessIdentity
@@ -26,7 +26,7 @@ struct RuncState: Hashable, Sendable {
         guard let data = FileManager.default.contents(atPath: "\(directory)/state.json"),
             let file = try? JSONDecoder().decode(File.self, from: data),
             file.init_process_pid > 0
-        else { return nil }
+        else { return readCrun(directory) }
         var annotations: [String: String] = [:]
         for label in file.config.labels ?? [] {
             let parts = label.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
@@ -37,6 +37,31 @@ struct RuncState: Hashable, Sendable {
             annotations: annotations,
             groups: (file.cgroup_paths ?? [:]).values.sorted())
     }
+
+    private static func readCrun(_ directory: String) -> RuncState? {
+        struct Status: Decodable {
+            var pid: Int32
+            var `process-start-time`: UInt64
+            var `cgroup-path`: String
+        }
+        struct Document: Decodable { var annotations: [String: String]? }
+        func decode<Value: Decodable>(_ name: String) -> Value? {
+            FileManager.default.contents(atPath: "\(directory)/\(name)").flatMap {
+                try? JSONDecoder().decode(Value.self, from: $0)
+            }
+        }
+        guard let status: Status = decode("status"), let document: Document = decode("config.json"), status.pid > 0
+        else { return nil }
+        let trees: [String] = (try? FileManager.default.contentsOfDirectory(atPath: CgroupFacts.root)) ?? []
+        return RuncState(
+            id: URL(filePath: directory).lastPathComponent,
+            process: ProcessIdentity(pid: status.pid, startTicks: status.`process-start-time`),
+            annotations: document.annotations ?? [:],
+            groups: (["."] + trees).map { "\(CgroupFacts.root)/\($0)\(status.`cgroup-path`)" })
+    }
+
+    /// The `-id` that its shim may have. A container whose group has died starts a shim under its own ID.
+    var shimNames: [String] { [id, annotations[SharedShims.annotation] ?? id] }
 
     /// Its first process lives. After a boot another one may have the same number and even the same start, but not in a
     /// control group of ours.

@@ -185,7 +185,7 @@ extension ContainerdRuntime {
         guard let error = error as? RPCError, error.code == .unknown || error.code == .internalError else {
             return RuntimeError.make(error, doing: "run `\(command)`")
         }
-        var reason = StartFailure.reason(text: error.message)
+        var reason = StartFailure.reason(text: StartFailure.inRuncWords(error.message, program: command))
         if reason.code == .startFailed {
             reason.message = "`\(command)` did not start: \(RuntimeError.shortened(error.message))"
         }

@@ -44,7 +44,7 @@ struct ClusterJoin: AsyncParsableCommand {
     }
 
     private func look(_ request: ClusterJoinRequest, _ output: Output, _ client: Client) async throws {
-        let answer = try await client.call(ClusterAPI.checkJoin, body: request)
+        let answer = try await client.call(ClusterAPI.checkJoin, body: request, timeout: .seconds(600))
         let view = answer.value
         try output.show(json: answer.body, names: view.findings.map(\.check.rawValue)) { style in
             guard !view.ready else {
@@ -73,7 +73,7 @@ struct ClusterJoin: AsyncParsableCommand {
             token: token, advertise: address.advertise, role: role, peerPort: address.peerPort,
             apiPort: address.apiPort, encrypt: encryption.encrypt)
         if check { return try await look(request, output, client) }
-        let joined = try await client.call(ClusterAPI.join, body: request)
+        let joined = try await client.call(ClusterAPI.join, body: request, timeout: .seconds(600))
         try await Membership.wait(client) { $0.id == joined.value.id && $0.isReady }
         try output.report(
             joined, name: joined.value.node, "node `\(joined.value.node)` joined cluster \(joined.value.id)")

@@ -24,7 +24,7 @@ struct NodeJoining: Sendable {
         var reported: [JoinFinding] = []
         for (index, address) in advertised.enumerated() where !advertised[..<index].contains(address) {
             request.advertise = address
-            let findings = try await machine.remote.call(ClusterAPI.checkJoin, body: request).value.findings
+            let findings = try await machine.remote.call(ClusterAPI.checkJoin, body: request, timeout: .seconds(600)).value.findings
             if findings.isEmpty { return request }
             if reported.isEmpty { reported = findings }
             guard findings.contains(where: { [.address, .tcpIn].contains($0.check) }) else { break }
@@ -41,7 +41,7 @@ struct NodeJoining: Sendable {
         try await uninterrupted {
             let id: String
             do {
-                id = try await machine.remote.call(ClusterAPI.join, body: request).value.id
+                id = try await machine.remote.call(ClusterAPI.join, body: request, timeout: .seconds(600)).value.id
             } catch var error as CLIError {
                 error.message = "\(machine.destination) did not join: \(error.message)\nits daemon keeps running"
                 throw error

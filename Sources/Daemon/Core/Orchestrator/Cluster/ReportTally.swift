@@ -5,6 +5,8 @@ public import Model
 ///
 /// Every node reports twice a second, so the cost of one report must not depend on the number of nodes.
 public struct ReportTally: Sendable {
+    /// The index up to which the DNS records, rules and web proxy of each node follow the state.
+    public var served: [NodeID: UInt64] = [:]
     private var inForce: [NodeID: UInt64] = [:]
     private var hasIPv6: [NodeID: Bool] = [:]
     /// The nodes that are not down. A suspect node may still serve requests.
@@ -38,6 +40,8 @@ public struct ReportTally: Sendable {
 
     /// Nil while that depends on a node that has not reported yet.
     public var isIPv6Shared: Bool? { !withoutIPv6.isEmpty ? false : unheard.isEmpty ? true : nil }
+
+    public func nodes(serving index: UInt64) -> [NodeID] { served.filter { $0.value >= index }.keys.sorted() }
 
     /// Whether the rules of all serving nodes follow the state up to this index.
     public func isReleased(_ index: UInt64) -> Bool { serving.allSatisfy { inForce[$0, default: 0] >= index } }

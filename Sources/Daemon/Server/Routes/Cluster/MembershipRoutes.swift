@@ -17,7 +17,7 @@ package enum MembershipRoutes {
                 let wanted = try request.optionalJSON(for: ClusterAPI.initialize) ?? ClusterInitRequest()
                 return try .json(try await setup.initializeCluster(wanted))
             },
-            Route(ClusterAPI.join) { request in
+            Route(ClusterAPI.join, endsByItself: true) { request in
                 let wanted = try request.json(for: ClusterAPI.join)
                 return try .json(try await setup.joinCluster(wanted))
             },
