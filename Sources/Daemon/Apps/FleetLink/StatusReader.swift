@@ -20,18 +20,13 @@ struct StatusReader: Sendable {
 
     private static let podsMax: Int = 5000
 
-    private let backend: NodeBackend
-    private let history: MetricHistory
-    private let namespace: String?
-    private let role: APIRole?
+    let backend: NodeBackend
+    let history: MetricHistory
+    /// The only one that the hub may see.
+    let namespace: String?
+    /// That of the hub's commands.
+    var role: APIRole?
     private let usages: SharedAnswers<Int, Usage> = SharedAnswers(countMax: 1, kept: .seconds(10))
-
-    /// - Parameters:
-    ///   - namespace: the only one that the hub may see.
-    ///   - role: that of the hub's commands.
-    init(backend: NodeBackend, history: MetricHistory, namespace: String?, role: APIRole? = nil) {
-        (self.backend, self.history, self.namespace, self.role) = (backend, history, namespace, role)
-    }
 
     /// The `metadata` of a registration or a heartbeat.
     func metadata(_ usage: Usage?) async throws -> JSONValue {

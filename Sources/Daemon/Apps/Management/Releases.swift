@@ -92,11 +92,12 @@ package struct Releases: Sendable {
             return (try state.releases(of: key), try state.ownFiles(of: key), try state.replacedSecrets(of: key))
         }
         let target = try RollbackChoice.choose(release, among: releases, of: key, own: own, replaced: replaced)
-        try judge(AppSpec(key: key, services: target.services))
+        let spec = AppSpec(key: key, services: target.services)
+        try judge(spec)
         let tasks: [TaskRow] = try await backend.state.read { try $0.tasks(app: key) }
         try RollbackChoice.refuseUnprepared(target, among: releases, tasks: tasks, of: key)
         try await PortConflicts(backend).refuseTakenPorts(of: target.services)
-        try await PortConflicts(backend).refuseWebPorts(of: AppSpec(key: key, services: target.services))
+        try await PortConflicts(backend).refuseWebPorts(of: spec)
         let present: [ServiceSpec] = try await backend.state.read {
             try $0.services(of: key).filter { !$0.removed }.map(\.spec)
         }
@@ -105,7 +106,7 @@ package struct Releases: Sendable {
             .filter { $0.kind != .replicas }
         // Clients print these warnings before the changes of a dry run.
         for loss in losses where loss.isGrave && DryRun.current != nil { RequestContext.current?.warn(loss.message) }
-        try await DeployRoutes(backend).checkRoutes(restoring: AppSpec(key: key, services: target.services))
+        try await DeployRoutes(backend).checkRoutes(restoring: spec)
         let change: Change = .rollBackApp(RollBackApp(app: key, release: target.number))
         var result: Written<AppView>
         do {

@@ -17,7 +17,7 @@ package enum TemplateRoutes {
         /// `ProjectRoutes` deletes what a crash has left here.
         @Sendable func workplace() throws(Problem) -> (builder: Builder, scratch: ScratchDirectories) {
             guard let builder else { throw Problem(.runtimeUnavailable, "this node cannot read templates") }
-            return (builder, ScratchDirectories(root: "\(builder.configuration.dataDirectory)/projects"))
+            return (builder, ScratchDirectories.forRequests(in: builder.configuration.dataDirectory))
         }
         @Sendable func download(_ source: inout TemplateSource, _ request: APIRequest) async throws -> TemplateCatalog {
             let limits: AuthorLimits = try source.authorLimits(on: request.caller)
@@ -50,7 +50,7 @@ package enum TemplateRoutes {
             },
             Route(TemplateAPI.updateSource, isImageWork: true) { request in
                 request.audit(name: request.name, namespace: "")
-                _ = try await backend.readBarrier(.linearizable)
+                try await backend.readBarrier(.linearizable)
                 let stored = try await backend.state.read { try $0.templateSources(request.name)[0] }
                 var source: TemplateSource = stored.value
                 guard source.view.kind != .folder else {
@@ -65,10 +65,10 @@ package enum TemplateRoutes {
             },
             Route(TemplateAPI.deleteSource, takesCondition: true, dryRun: .supported) { request in
                 request.audit(name: request.name, namespace: "")
-                _ = try await backend.readBarrier(.linearizable)
+                try await backend.readBarrier(.linearizable)
                 _ = try await backend.state.read { try $0.templateSources(request.name).count }
                 let item: ChangeRecords.Item = TemplateSource.records.delete(request.name, if: try request.condition())
-                _ = try await backend.write(.changeRecords(ChangeRecords([item])))
+                try await backend.write(.changeRecords(ChangeRecords([item])))
                 return APIReply(.noContent)
             },
             .list(TemplateAPI.list, reads: .linearizable) { request in
@@ -114,7 +114,7 @@ package enum TemplateRoutes {
         let old: [String] = try await backend.state.read {
             try $0.keys(TemplateSource.parts, prefix: "\(source.view.name)/")
         }
-        _ = try await backend.write(.changeRecords(try source.change(to: catalog, replacing: old, if: condition)))
+        try await backend.write(.changeRecords(try source.change(to: catalog, replacing: old, if: condition)))
         return old.isEmpty
     }
 

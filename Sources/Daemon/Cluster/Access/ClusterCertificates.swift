@@ -74,7 +74,7 @@ package struct ClusterCertificates: Sendable {
     /// - Throws: `conflict` while it is exchanged already.
     package func rotateAuthority() async throws -> CertificatesView {
         _ = try await backend.duties().ask(.rotateAuthority)
-        _ = try await backend.readBarrier(.linearizable)
+        try await backend.readBarrier(.linearizable)
         return try await certificates()
     }
 }

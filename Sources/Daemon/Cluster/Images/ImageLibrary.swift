@@ -15,7 +15,7 @@ package struct ImageLibrary: Sendable {
 
     /// Of this node.
     package func images() async throws -> ItemList<ImageSummary> {
-        do { return ownImages(try await backend.effects.runtime.images()) } catch { throw backend.problem(for: error) }
+        ownImages(try await withRuntime { try await $0.images() })
     }
 
     /// Whether this node has an image of a namespace that no tenant has imported.
@@ -27,15 +27,13 @@ package struct ImageLibrary: Sendable {
     }
 
     package func pullImage(_ reference: String) async throws -> ImageSummary {
-        do {
-            let resolved = try await backend.effects.runtime.resolve(image: reference)
-            try await backend.effects.runtime.pull(image: reference, digest: resolved.digest)
+        try await withRuntime { runtime in
+            let resolved = try await runtime.resolve(image: reference)
+            try await runtime.pull(image: reference, digest: resolved.digest)
             let image =
-                try await backend.effects.runtime.images().first { $0.name == resolved.reference }
+                try await runtime.images().first { $0.name == resolved.reference }
                 ?? ImageSummary(name: resolved.reference, digest: resolved.digest, sizeBytes: 0, createdAt: nil)
             return ownImages([image]).items[0]
-        } catch {
-            throw backend.problem(for: error)
         }
     }
 
@@ -55,53 +53,42 @@ package struct ImageLibrary: Sendable {
     package func importImages(
         archive path: String, name: String?, isBuilt: Bool = false, storedAs: @Sendable (String) throws -> String
     ) async throws -> ItemList<ImageSummary> {
-        do {
-            return ownImages(
-                try await backend.effects.runtime.importImages(
-                    archive: path, name: name, isBuilt: isBuilt, storedAs: storedAs))
-        } catch {
-            throw backend.problem(for: error)
-        }
+        ownImages(
+            try await withRuntime {
+                try await $0.importImages(archive: path, name: name, isBuilt: isBuilt, storedAs: storedAs)
+            })
     }
 
     /// Those of the digests whose blobs this node has: an archive may leave out such layers.
     package func blobs(_ digests: [String]) async throws -> ItemList<String> {
         var held: [String] = []
-        do {
-            for digest in digests {
-                let start = try await backend.effects.runtime.read(blob: digest, at: 0, count: 1)
-                if start != nil { held.append(digest) }
-            }
-        } catch { throw backend.problem(for: error) }
+        for digest in digests {
+            let start = try await withRuntime { try await $0.read(blob: digest, at: 0, count: 1) }
+            if start != nil { held.append(digest) }
+        }
         return ItemList(items: held, index: backend.appliedIndex)
     }
 
     package func tagImage(_ reference: String, as target: String) async throws -> ImageSummary {
-        do { return ownImages([try await backend.effects.runtime.tagImage(reference, as: target)]).items[0] } catch {
-            throw backend.problem(for: error, absent: .notFound)
-        }
+        let image = try await withRuntime(absent: .notFound) { try await $0.tagImage(reference, as: target) }
+        return ownImages([image]).items[0]
     }
 
     package func describe(image reference: String) async throws -> ImageDetails {
-        do { return try await backend.effects.runtime.describe(image: reference) } catch {
-            throw backend.problem(for: error, absent: .notFound)
-        }
+        try await withRuntime(absent: .notFound) { try await $0.describe(image: reference) }
     }
 
     /// - Throws: before the first byte, when one of them is not all there.
     package func archive(of references: [String]) async throws -> ImageArchiveStream {
-        do {
-            let runtime = backend.effects.runtime
-            return ImageArchiveStream(parts: try await runtime.archive(of: references)) { digest, offset, count in
+        try await withRuntime(absent: .notFound) { runtime in
+            ImageArchiveStream(parts: try await runtime.archive(of: references)) { digest, offset, count in
                 try await runtime.read(blob: digest, at: offset, count: count)
             }
-        } catch { throw backend.problem(for: error, absent: .notFound) }
+        }
     }
 
     package func push(image reference: String, to target: String?) async throws -> PushedImage {
-        do { return try await backend.effects.runtime.push(image: reference, to: target) } catch {
-            throw backend.problem(for: error, absent: .notFound)
-        }
+        try await withRuntime(absent: .notFound) { try await $0.push(image: reference, to: target) }
     }
 
     /// Images on their way from this node to registries.
@@ -144,8 +131,15 @@ package struct ImageLibrary: Sendable {
         if let job = jobs.first(where: { needs($0.spec) }) {
             throw Problem(.imageInUse, "image `\(reference)` is used by \(job.text)", advice: job.advice)
         }
-        do { try await backend.effects.runtime.removeImage(reference) } catch {
-            throw backend.problem(for: error, absent: .notFound)
+        try await withRuntime(absent: .notFound) { try await $0.removeImage(reference) }
+    }
+
+    /// Throws the errors of the runtime as problems. `absent` is the code for an image that is not there.
+    private func withRuntime<Value>(absent: Problem.Code = .imageNotFound, _ body: (any Runtime) async throws -> Value)
+        async throws -> Value
+    {
+        do { return try await body(backend.effects.runtime) } catch {
+            throw backend.problem(for: error, absent: absent)
         }
     }
 }

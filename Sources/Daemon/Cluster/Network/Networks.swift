@@ -81,13 +81,12 @@ package struct Networks: Sendable {
     /// Looks twice and reports what was wrong both times: while a task starts or ends, state and kernel differ for a
     /// moment.
     package func checkAddresses() async throws -> AddressCheckView {
-        var view = try await lookAtAddresses()
+        let view = try await lookAtAddresses()
         guard !view.findings.isEmpty else { return view }
         try await Task.sleep(for: .seconds(1))
         let again = try await lookAtAddresses()
         let lasting = again.findings.filter { view.findings.contains($0) }
-        view = AddressCheckView(compared: again.compared, findings: lasting, silent: again.silent)
-        return view
+        return AddressCheckView(compared: again.compared, findings: lasting, silent: again.silent)
     }
 
     private func lookAtAddresses() async throws -> AddressCheckView {

@@ -45,7 +45,7 @@ package struct NodeStatus: Sendable {
                     index: try state.meta().appliedIndex)
             }
         }
-        let (apps, tasks, index) = (counts.apps, counts.tasks, counts.index)
+
         var conditions = info.conditions
         if !info.isReady {
             conditions.insert("the container runtime at \(info.address) is not responding", at: 0)
@@ -81,10 +81,10 @@ package struct NodeStatus: Sendable {
         let cluster = ClusterInfo(backend)
         var view = StatusView(
             node: backend.identity.name, role: cluster.role(of: backend.core.member, status), term: status.term,
-            appliedIndex: index,
+            appliedIndex: counts.index,
             commitIndex: status.commitIndex, leader: cluster.leaderName(status), version: BuildInfo.version,
             runtime: info,
-            apps: apps, tasksRunning: tasks,
+            apps: counts.apps, tasksRunning: counts.tasks,
             uptimeSeconds: Int((ContinuousClock.now - startedAt).components.seconds),
             log: LogStatusView(
                 firstIndex: status.consensus.baseIndex + 1, lastIndex: status.consensus.lastIndex,

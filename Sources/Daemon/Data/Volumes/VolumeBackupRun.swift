@@ -233,11 +233,10 @@ struct VolumeBackupRun: Sendable {
                 return try await group.next() ?? nil
             }
         }
+        let hint = "test the command in a shell: hivemind shell \(task.app.argument)"
         guard let outcome = ended else {
             try Task.checkCancellation()
-            throw Problem(
-                .timeout, "`\(shown)` timed out after 1 hour",
-                hint: "test the command in a shell: hivemind shell \(task.app.argument)")
+            throw Problem(.timeout, "`\(shown)` timed out after 1 hour", hint: hint)
         }
         guard outcome.code == 0 else {
             let text = await places.seal.filter(for: task.id, withVariables: true).hide(in: outcome.text)
@@ -245,7 +244,7 @@ struct VolumeBackupRun: Sendable {
                 .conflict,
                 "`\(shown)` exited with code "
                     + "\(outcome.code)\(text.isEmpty ? "" : ": \(text.prefix(500))")",
-                hint: "test the command in a shell: hivemind shell \(task.app.argument)")
+                hint: hint)
         }
     }
 }

@@ -36,10 +36,6 @@ struct BuildKitProxy: Sendable {
     let mirror: BaseImageMirror
     private let id: UInt64 = .random(in: 0 ... .max)
 
-    init(backend: NodeBackend, terms: BuildTerms, client: BuildClient, builder: WarmBuilder, mirror: BaseImageMirror) {
-        (self.backend, self.terms, self.client, self.builder, self.mirror) = (backend, terms, client, builder, mirror)
-    }
-
     /// Answers every call with an error, because buildx shows no other.
     static func reject(_ client: BuildClient, with message: String, in directory: BuildDirectory) async throws {
         let router = router { _, _, _ in throw RPCError(code: .unknown, message: message) }

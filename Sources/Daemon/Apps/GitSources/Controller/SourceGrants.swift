@@ -57,7 +57,7 @@ struct SourceGrants: StoredWorkSource {
         throw Problem(
             .forbidden,
             "`\(caller.name)` has fewer permissions than `\(source.grant.name)`, who set the source of app `\(source.key)`",
-            hint: "ask an operator whose token has no limits")
+            hint: askOperator)
     }
 
     static func permit(_ caller: Caller, toRun source: Source) throws(Problem) {

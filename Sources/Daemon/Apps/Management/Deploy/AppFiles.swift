@@ -39,7 +39,9 @@ extension Deployer {
             }
             if let data = file.data {
                 entry.data = try await newData(data, of: file.key, app: app, isPlan: isPlan)
-            } else if isPlan, let mark = request.given?["\(file.key)"], try await isNew(file.key, mark, app.namespace) {
+            } else if isPlan, let mark = request.given?["\(file.key)"],
+                try await !news(among: ["\(file.key)": mark], in: app.namespace).isEmpty
+            {
                 // Too large for the request. A plan needs only to know that it differs.
                 entry.data = mark
             }
@@ -100,10 +102,6 @@ extension Deployer {
                 return try !provided.contains(key) && view.newestSecret(key) == nil
             }
         }
-    }
-
-    private func isNew(_ file: FileKey, _ mark: String, _ namespace: String) async throws -> Bool {
-        try await !news(among: ["\(file)": mark], in: namespace).isEmpty
     }
 
     package func stageFile(_ file: AppFile, for app: ObjectKey) async throws -> StagedFileView {

@@ -37,7 +37,7 @@ extension Deployer {
         if deploy.command.files != nil { view.acceptsFiles = true }
         if !outlook.changedFiles.isEmpty { view.changedFiles = outlook.changedFiles.map(\.description) }
         let release: [ServiceSpec] = outlook.picture.services.filter { !$0.removed }.map(\.deployed)
-        view.losses = try await losses(of: deploy, release: release)
+        view.losses = try await losses(of: deploy.asked.key, from: deploy.present, to: release)
         var changes: [SpecChange] = try SpecChange.ofDeploy(from: deploy.present, to: release).map(
             PlannedServices.masked)
         changes += view.services.flatMap(\.changes).filter(\.awaitsBuild)
@@ -65,10 +65,6 @@ extension Deployer {
     }
 
     /// - Parameter release: the services after the deploy.
-    func losses(of deploy: PreparedDeploy, release: [ServiceSpec]) async throws -> [DeployLoss] {
-        try await losses(of: deploy.asked.key, from: deploy.present, to: release)
-    }
-
     func losses(of key: ObjectKey, from present: [ServiceSpec], to release: [ServiceSpec]) async throws -> [DeployLoss]
     {
         var losses: [DeployLoss] = DeployLoss.between(present, release)

@@ -106,7 +106,7 @@ package struct Deployer: Sendable {
             deploy.chosen.spec, imageVolumes: deploy.chosen.imageVolumes, deploy.request.volumes,
             created: deploy.newVolumes)
         for hook in backend.hooks { await hook.deployed(key, backend) }
-        var written = Written(value: try await Apps(backend).app(key), created: false, index: index, operation: nil)
+        var written = Written(value: try await Apps(backend).app(key), created: false, index: index)
         if !deploy.warnings.isEmpty { written.value.warnings = (written.value.warnings ?? []) + deploy.warnings }
         if deploy.version != nil { written.value.losses = [] }
         if case .rollout(let id, let created) = effect { (written.operation, written.created) = (id, created) }
@@ -116,7 +116,8 @@ package struct Deployer: Sendable {
         let release: [ServiceSpec]? = try await backend.state.read { view in
             try view.releases(of: key, number: view.rollout(id: id)?.release).first { $0.rollout?.id == id }?.services
         }
-        written.value.losses = try await losses(of: deploy, release: release ?? deploy.command.spec.services)
+        written.value.losses = try await losses(
+            of: deploy.asked.key, from: deploy.present, to: release ?? deploy.command.spec.services)
         return written
     }
 }

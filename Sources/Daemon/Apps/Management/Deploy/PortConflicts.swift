@@ -35,17 +35,13 @@ struct PortConflicts: Sendable {
     }
 
     static func warnings(_ found: [(node: String, ports: [PublishedPort])]) -> [Reason] {
-        var reasons: [Reason] = []
-        for (node, taken) in found.prefix(5) {
+        found.prefix(5).map { node, taken in
             let names: String = taken.map { "\($0.hostPort)/\($0.protocol.rawValue)" }.joined(separator: ", ")
-            reasons.append(
-                Reason(
-                    .portInUse,
-                    "another program on node `\(node)` uses \(names), so the app is unreachable on that node",
-                    hint: "run `sudo ss -lntup` on that node to find the program and stop it, or publish another "
-                        + "port"))
+            return Reason(
+                .portInUse,
+                "another program on node `\(node)` uses \(names), so the app is unreachable on that node",
+                hint: "run `sudo ss -lntup` on that node to find the program and stop it, or publish another port")
         }
-        return reasons
     }
 
     /// By the names of the nodes, sorted. One that does not answer is left out.

@@ -13,7 +13,8 @@ internal import WebRouting
 
 /// Tests each step between a browser and an app, for `hivemind route check`.
 package struct RouteCheck: Sendable {
-    package typealias Steps = @Sendable (_ domain: String) async throws -> [WebRouteCheckView.Step]
+    package typealias Step = WebRouteCheckView.Step
+    package typealias Steps = @Sendable (_ domain: String) async throws -> [Step]
 
     private let delegation: Steps
     private let backend: NodeBackend
@@ -33,7 +34,6 @@ package struct RouteCheck: Sendable {
             return try await checkUI(WebRouteRow(uiHost: address.domain))
         }
         let route = try await routes.webRoute(address, namespace: namespace)
-        typealias Step = WebRouteCheckView.Step
         // It comes first, so that the findings include it.
         let request: Step = await tryRequest(route)
         let apps: [ObjectKey] = Set(route.spec.goals.map(\.app)).sorted().map {
@@ -69,14 +69,13 @@ package struct RouteCheck: Sendable {
             var look: RouteLook = try RouteLook(view, [])
             return (try look.view(row), look.certificateRefusal(of: row))
         }
-        let steps: [WebRouteCheckView.Step] =
+        let steps: [Step] =
             try await nodeSteps(row.address) + delegation(row.address.domain)
             + tryName(row.address, usesHTTPS: true)
         return WebRouteCheckView(route: route, steps: steps + [Self.certificateStep(route, refusal: refusal)])
     }
 
-    private func nodeSteps(_ address: WebAddress) async throws -> [WebRouteCheckView.Step] {
-        typealias Step = WebRouteCheckView.Step
+    private func nodeSteps(_ address: WebAddress) async throws -> [Step] {
         var steps: [Step] = []
         // A proxy loads a new route or certificate a moment after the change.
         let index: UInt64 = backend.appliedIndex
@@ -105,8 +104,7 @@ package struct RouteCheck: Sendable {
 
     /// Only the request shows that the app answers, so this step does not claim it.
     /// - Parameter obstacles: of this node's proxy, which have a step of their own.
-    static func appStep(_ route: WebRouteView, fault: Finding?, obstacles: [Reason]) -> WebRouteCheckView.Step {
-        typealias Step = WebRouteCheckView.Step
+    static func appStep(_ route: WebRouteView, fault: Finding?, obstacles: [Reason]) -> Step {
         if route.spec.redirect != nil || route.spec.maintenance == true {
             return Step("app", passed: true, "is not needed: the proxy responds itself")
         }
@@ -118,9 +116,9 @@ package struct RouteCheck: Sendable {
     }
 
     /// - Parameter refusal: by the authority. The route's own reason may be another one, as that its app sleeps.
-    static func certificateStep(_ route: WebRouteView, refusal: Reason?) -> WebRouteCheckView.Step {
+    static func certificateStep(_ route: WebRouteView, refusal: Reason?) -> Step {
         guard let source = route.certificateSource else {
-            return WebRouteCheckView.Step("certificate", passed: false, "being issued")
+            return Step("certificate", passed: false, "being issued")
         }
         var detail: String = source
         var passed: Bool = refusal == nil
@@ -142,15 +140,15 @@ package struct RouteCheck: Sendable {
                 `hivemind route acme --email you@\(route.domain)`
                 """
         }
-        return WebRouteCheckView.Step("certificate", passed: passed, detail, advice: hint)
+        return Step("certificate", passed: passed, detail, advice: hint)
     }
 
     /// As a browser sends it, through the proxy of this node.
-    private func tryRequest(_ route: WebRouteView) async -> WebRouteCheckView.Step {
+    private func tryRequest(_ route: WebRouteView) async -> Step {
         guard route.spec.maintenance != true else {
             let reopen: FixAction = FixAction(
                 .routeCreate, ["\(route.address)"], namespace: route.namespace, options: [("no-maintenance", "")])
-            return WebRouteCheckView.Step(
+            return Step(
                 "request", passed: false,
                 "the route is in maintenance mode: requests get the maintenance page with status 503",
                 advice: "\(reopen)")
@@ -169,14 +167,13 @@ package struct RouteCheck: Sendable {
             // The app decides the size of the body, so it is not read.
             let status = try await Shared.client.stream(request).status
             let isBad = status >= 500 || (status == 404 && route.path == "/")
-            return WebRouteCheckView.Step(
+            return Step(
                 "request", passed: !isBad, "GET http://\(domain)\(route.path) on this node returned status \(status)",
                 hint: isBad
                     ? "to find the cause, run: hivemind why app \(route.spec.app)\(ObjectKey(namespace: route.namespace, name: route.spec.app).namespaceFlag)"
                     : nil)
         } catch {
-            return WebRouteCheckView.Step(
-                "request", passed: false, "no response on port \(port) of this node: \(error.message)")
+            return Step("request", passed: false, "no response on port \(port) of this node: \(error.message)")
         }
     }
 
@@ -206,7 +203,7 @@ package struct RouteCheck: Sendable {
         return view
     }
 
-    private func tryName(_ address: WebAddress, usesHTTPS: Bool) async throws -> [WebRouteCheckView.Step] {
+    private func tryName(_ address: WebAddress, usesHTTPS: Bool) async throws -> [Step] {
         guard !address.isWildcard else { return [] }
         let check: DomainCheckView = try await checkDomain(address)
         let (path, fronts): (String, WebFronts) = try await backend.state.read {
@@ -218,7 +215,7 @@ package struct RouteCheck: Sendable {
         return nameSteps(address, check) + (await visit.steps(for: check.addresses.compactMap { IPAddress($0) }))
     }
 
-    private func nameSteps(_ address: WebAddress, _ check: DomainCheckView) -> [WebRouteCheckView.Step] {
+    private func nameSteps(_ address: WebAddress, _ check: DomainCheckView) -> [Step] {
         let found: [String] = check.addresses
         let unknown: String =
             "no node knows a public IPv4 address; behind NAT, set it with `hivemind node set-public-address "
@@ -230,18 +227,15 @@ package struct RouteCheck: Sendable {
             var hint: String = "create a DNS record that points to a node"
             hint += known.isEmpty ? "'s public address" : ": \(known.joined(separator: ", "))"
             if check.lacksPublicAddress == true { hint += "; \(unknown)" }
-            return [
-                WebRouteCheckView.Step(
-                    "name", passed: false, "`\(address.domain)` does not resolve to an address", hint: hint)
-            ]
+            return [Step("name", passed: false, "`\(address.domain)` does not resolve to an address", hint: hint)]
         }
         var detail: String = "`\(address.domain)` resolves to \(found.joined(separator: ", "))"
-        guard !check.reachesNode else { return [WebRouteCheckView.Step("name", passed: true, detail)] }
+        guard !check.reachesNode else { return [Step("name", passed: true, detail)] }
         if check.lacksPublicAddress == true, found.contains(where: { IPAddress($0)?.isPublic == true }) {
-            return [WebRouteCheckView.Step("name", passed: true, detail, hint: unknown)]
+            return [Step("name", passed: true, detail, hint: unknown)]
         }
         detail += ", which is not a node address: a load balancer or router must forward the requests"
         let nodes: String = check.nodeAddresses.joined(separator: ", ")
-        return [WebRouteCheckView.Step("name", passed: true, detail, hint: "otherwise, point it to a node: \(nodes)")]
+        return [Step("name", passed: true, detail, hint: "otherwise, point it to a node: \(nodes)")]
     }
 }

@@ -117,7 +117,7 @@ package struct RestoreCopier: Controller {
 
     /// Does nothing if the part was skipped meanwhile.
     private func update(_ key: String, _ change: (inout RestorePart) -> Void) async throws {
-        _ = try await backend.updateRecords(of: "the restore") { () -> (ChangeRecords?, Void) in
+        try await backend.updateRecords(of: "the restore") { () -> (ChangeRecords?, Void) in
             guard let stored = try await backend.state.read({ try $0.get(RestorePart.records, key) }),
                 Self.isCopied(stored.value)
             else { return (nil, ()) }

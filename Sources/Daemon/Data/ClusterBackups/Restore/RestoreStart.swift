@@ -144,11 +144,11 @@ struct RestoreStart: Sendable {
         into directory: String
     ) async throws -> (ClusterBackupEntry, ClusterManifest, OldState) {
         guard let search, request.backup == nil else {
-            let (manifest, old): (ClusterManifest, OldState) = try await download(newest, repository, into: directory)
+            let (manifest, old) = try await download(newest, repository, into: directory)
             return (newest, manifest, old)
         }
         for backup in search.candidates(from: newest, among: repository.backups) {
-            let (manifest, old): (ClusterManifest, OldState) = try await download(backup, repository, into: directory)
+            let (manifest, old) = try await download(backup, repository, into: directory)
             if try await old.state.read({ try $0.app(search.app)?.deleting == false }) {
                 return (backup, manifest, old)
             }
@@ -254,7 +254,7 @@ struct RestoreStart: Sendable {
         let sealed: String = try await source.sealed(backend)
         let target: ChangeRecords.Item = try await TargetAdoption(backend).sourceRecord(
             before.sourceKey, source.connection, try await repository.manifest(for: before), readers: readers)
-        _ = try await backend.updateRecords(of: "the restore") { () -> (ChangeRecords?, Void) in
+        try await backend.updateRecords(of: "the restore") { () -> (ChangeRecords?, Void) in
             guard let stored = try await backend.state.read({ try StoredRestore(earlier.name, $0) }),
                 stored.record.value.finishedAt == nil
             else { return (nil, ()) }

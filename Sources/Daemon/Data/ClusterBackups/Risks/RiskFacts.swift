@@ -108,11 +108,11 @@ struct RiskFacts: Sendable {
             data.rescue = isRecovering ? Self.patience : best?.recovery ?? "\(last)"
             let cause: String = lost.isNodeDown ? "its node `\(node)` is down" : "its data is lost already"
             data.warning = Reason(.volumeFailed, cause)
-        } else if let failed = schedules.first(where: { $0.reason != nil }), let reason = failed.reason {
+        } else if let reason = schedules.compactMap(\.reason).first {
             data.warning = Reason(reason.code, "its last backup failed: \(reason.message)", advice: reason.advice)
         } else if backups.first?.isConsistent == false {
             data.warning = Reason(.volumeFailed, "its latest backup was copied while its files changed")
-        } else if !backups.isEmpty, !schedules.contains(where: { $0.nextAt != nil }), lost == nil, exclusion == nil {
+        } else if !backups.isEmpty, active.isEmpty, exclusion == nil {
             data.warning = Reason(.volumeFailed, "it has no backup schedule", advice: data.backupCommand)
         }
         return data

@@ -108,7 +108,7 @@ package struct DatabaseControl: Sendable {
     /// Writes nothing if the rule is set already. The primary makes the first backup immediately.
     /// - Parameter rule: nil ends the backups. Its URL must contain `DatabaseSummary.id`.
     package func setClusterBackup(_ rule: DatabaseBackupRule?, of key: ObjectKey) async throws {
-        _ = try await backend.updateRecords(of: "database `\(key)`") { () -> (ChangeRecords?, Void) in
+        try await backend.updateRecords(of: "database `\(key)`") { () -> (ChangeRecords?, Void) in
             guard let stored = try await backend.state.read({ try Database.named(key, $0).stored }) else {
                 return (nil, ())
             }

@@ -129,6 +129,6 @@ package struct ClusterVolumes: Sendable {
     /// `created` is false when it existed.
     package func putVolume(_ key: ObjectKey) async throws -> Written<VolumeView> {
         let (index, effect) = try await backend.write(.putVolume(PutVolume(volume: key, node: backend.identity.id)))
-        return Written(value: try await volume(key), created: effect == .created, index: index, operation: nil)
+        return Written(value: try await volume(key), created: effect == .created, index: index)
     }
 }

@@ -39,7 +39,7 @@ extension ClusterVolumes {
             if let home { try await takeIn(new, on: home) }
             index = try await backend.write(.renameVolume(RenameVolume(volume: key, name: name, isDone: true))).index
         }
-        return Written(value: try await self.volume(new), created: false, index: index, operation: nil)
+        return Written(value: try await self.volume(new), created: false, index: index)
     }
 
     /// Its node renames the directory when it is asked where that is.

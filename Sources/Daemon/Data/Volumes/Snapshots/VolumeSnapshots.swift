@@ -57,17 +57,10 @@ package struct VolumeSnapshots: Sendable {
     private static let passesMax: Int = 4
     private static let attemptsMax: Int = 4
 
-    private(set) var reading: VolumeReading
-    private let alerts: SnapshotAlerts
-    private let freezer: any VolumeFreezing
-    private let log: Logger
-
-    init(reading: VolumeReading, alerts: SnapshotAlerts, freezer: any VolumeFreezing, log: Logger) {
-        self.reading = reading
-        self.alerts = alerts
-        self.freezer = freezer
-        self.log = log
-    }
+    var reading: VolumeReading
+    let alerts: SnapshotAlerts
+    let freezer: any VolumeFreezing
+    let log: Logger
 
     /// The same for the directories of a `HostDirectoryCall`.
     var ofHostDirectories: VolumeSnapshots {
