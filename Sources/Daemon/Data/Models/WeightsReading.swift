@@ -37,7 +37,7 @@ struct WeightsReading: Sendable {
         let found = try await state.read { [node] view -> (isReady: Bool, hub: String)? in
             let row = try view.weightsVolumes().first { $0.key == volume && $0.node == node }
             guard let row, row.phase == .ready || row.phase == .fetching && file.digest != nil else { return nil }
-            let model = try view.weights(ObjectKey(namespace: volume.namespace, name: row.weights))
+            let model = try view.weights(volume.sibling(row.weights))
             guard let model, model.files.contains(file) else { return nil }
             return (row.phase == .ready, model.source.endpoint)
         }

@@ -182,7 +182,7 @@ package struct BackupPlaces: Sendable {
     private func client(_ place: String, _ access: BucketAccess?, _ volume: ObjectKey) async throws -> BucketClient? {
         guard place.hasPrefix(BucketPlace.scheme) else { return nil }
         let access = try await known(place, access, volume)
-        let secret = ObjectKey(namespace: volume.namespace, name: access.credentials)
+        let secret = volume.sibling(access.credentials)
         var client = try BucketClient(
             try BucketPlace(place), access, try BucketCredentials(try await open(secret), of: secret))
         (client.namespace, client.secret) = (volume.namespace, secret)
@@ -198,7 +198,7 @@ package struct BackupPlaces: Sendable {
         if access.isOfCluster {
             return try await seal.openTarget(place, for: volume.namespace, toWrite: toWrite).repository()
         }
-        let secret = ObjectKey(namespace: volume.namespace, name: access.credentials)
+        let secret = volume.sibling(access.credentials)
         return ResticRepository(
             place: try ResticPlace(place), secret: secret, keys: try ResticSecret(try await open(secret), of: secret))
     }

@@ -122,7 +122,7 @@ struct CommitRun: Sendable {
         for copy in isPreview ? source.settings.previewCopies : [] {
             let value: SecretBytes = try await store.secret(copy.source, of: source)
             _ = try await backend.perform(as: SourceGrants.work(of: source)) {
-                try await SecretStore(backend).putSecret(ObjectKey(namespace: app.namespace, name: copy.name), value)
+                try await SecretStore(backend).putSecret(app.sibling(copy.name), value)
             }
         }
         let secrets: [Secret] = passwords(in: job.env)

@@ -98,7 +98,7 @@ extension Deployer {
                 try $0.providedSecrets(for: spec, in: view)
             }
             return try names.sorted().filter { name in
-                let key: ObjectKey = ObjectKey(namespace: app.namespace, name: name)
+                let key: ObjectKey = app.sibling(name)
                 return try !provided.contains(key) && view.newestSecret(key) == nil
             }
         }
@@ -110,14 +110,14 @@ extension Deployer {
         guard let data = try await newData(content, of: file.key, app: app, isPlan: false) else {
             return StagedFileView(staged: nil)
         }
-        let key = ObjectKey(namespace: app.namespace, name: file.name)
+        let key = app.sibling(file.name)
         return StagedFileView(
             staged: try await backend.write(.stageFile(StageFile(kind: file.kind, file: key, data: data))).index)
     }
 
     /// - Returns: nil if the newest version has this content.
     private func newData(_ data: SecretBytes, of file: FileKey, app: ObjectKey, isPlan: Bool) async throws -> String? {
-        let key = ObjectKey(namespace: app.namespace, name: file.name)
+        let key = app.sibling(file.name)
         if file.kind == .config {
             let newest = try await backend.state.read { try $0.config(key)?.data }
             // `SecretBytes` compares in optimized code.

@@ -43,7 +43,7 @@ extension StateView {
     func namesOfLastingApps() throws -> Set<ObjectKey> {
         let apps: Set<ObjectKey> = try lastingApps()
         return try apps.union(
-            apps.flatMap { app in try formerNames(of: app).map { ObjectKey(namespace: app.namespace, name: $0) } })
+            apps.flatMap { app in try formerNames(of: app).map { app.sibling($0) } })
     }
 }
 

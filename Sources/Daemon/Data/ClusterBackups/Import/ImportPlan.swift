@@ -141,7 +141,7 @@ struct ImportPlan: Sendable {
                 texts.append(CopyReach.Text(title: "variable `\(name)`", content: value))
             }
             for file in spec.fileKeys {
-                let key: ObjectKey = ObjectKey(namespace: app.namespace, name: file.name)
+                let key: ObjectKey = app.sibling(file.name)
                 if file.kind == .config {
                     texts.append(
                         CopyReach.Text(title: "config `\(file.name)`", content: try view.config(key)?.data ?? ""))
@@ -227,12 +227,11 @@ struct ImportPlan: Sendable {
             let hash: [UInt8] = Array(SHA256.hash(data: Data("\(id)/\(volume.recordName)/\(old.id)".utf8)))
             let state: DatabaseState = old.imported(asCopy: move == nil ? nil : Hexadecimal.text(Array(hash.prefix(8))))
             items.append(try record.replaced(by: state))
-            let key: ObjectKey = ObjectKey(
-                namespace: volume.namespace, name: DatabaseService.name(app: old.app, service: old.service))
+            let key: ObjectKey = volume.sibling(DatabaseService.name(app: old.app, service: old.service))
             let (volumes, services): ([VolumeRow], [ServiceRow]) = try draft.state.read { view in
                 (
                     try view.volumes(namespace: volume.namespace),
-                    try view.services(of: ObjectKey(namespace: volume.namespace, name: old.app))
+                    try view.services(of: volume.sibling(old.app))
                 )
             }
             replicas.formUnion(volumes.map(\.key).filter { ReplicaVolumes.stands(volume.name, for: $0.name) })
@@ -243,7 +242,7 @@ struct ImportPlan: Sendable {
             else {
                 // The cluster has backed it up as an ordinary volume, which may be the only copy.
                 let kept: String = ReplicaVolumes.name(volume.name, of: old.holder ?? old.lastPrimary)
-                keptVolumes.insert(ObjectKey(namespace: volume.namespace, name: kept))
+                keptVolumes.insert(volume.sibling(kept))
                 // Plain command: it works only after the deploy.
                 report.notes.append(
                     "database `\(key)` had data but no app: its files come back in volume `\(kept)`; to run it, deploy it, "

@@ -17,7 +17,7 @@ struct Undeletion: Sendable {
 
     init(of app: ObjectKey, old: StateView, live: StateView) throws {
         let needs: CopyNeeds = try CopyNeeds(of: app, in: old)
-        func key(_ name: String) -> ObjectKey { ObjectKey(namespace: app.namespace, name: name) }
+        func key(_ name: String) -> ObjectKey { app.sibling(name) }
         (namespace, secrets) = (app.namespace, needs.secrets)
         apps = try needs.apps.filter { try $0 == app.name || live.app(key($0)) == nil }
         notes = apps.subtracting([app.name]).sorted().map {

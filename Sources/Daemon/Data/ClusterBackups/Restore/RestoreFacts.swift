@@ -94,7 +94,7 @@ struct RestoreFacts {
         for service in try view.services(of: app) where !service.removed && !stopped.contains(service.name) {
             let homes: [NodeID] = try service.spec.volumes(of: ReplicaVolumes.numbers(of: service.replicas)).compactMap
             {
-                try view.volume(ObjectKey(namespace: app.namespace, name: $0))?.node
+                try view.volume(app.sibling($0))?.node
             }
             let rules: [PlacementConstraint] = (service.spec.placement?.constraints ?? []).compactMap {
                 PlacementConstraint($0)

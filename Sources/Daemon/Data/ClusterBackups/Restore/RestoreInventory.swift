@@ -91,7 +91,7 @@ struct RestoreInventory: Sendable {
     private func earliestTime(of app: ImportReport.App) -> Timestamp? {
         let state: Timestamp? = stateTimes.filter { $0 >= history.appsCreatedAt[app.source] ?? $0 }.min()
         let databases: [Timestamp?] = app.databases.map {
-            history.firstDatabaseBackups[ObjectKey(namespace: app.source.namespace, name: $0)]
+            history.firstDatabaseBackups[app.source.sibling($0)]
         }
         return ([state] + databases).compactMap(\.self).max()
     }

@@ -75,7 +75,7 @@ struct Database: Sendable {
     }
 
     func volume(of replica: Int) -> ObjectKey { key(ReplicaVolumes.name(volume.name, of: replica)) }
-    func key(_ name: String) -> ObjectKey { ObjectKey(namespace: volume.namespace, name: name) }
+    func key(_ name: String) -> ObjectKey { volume.sibling(name) }
 
     static func find(_ app: ObjectKey, _ service: String, _ state: StateView) throws -> Database? {
         try state.services(of: app).first { $0.name == service }.flatMap { try Database($0, state) }
@@ -139,10 +139,10 @@ struct StoredState: Sendable {
     }
 
     var databaseName: String { DatabaseService.name(app: state.app, service: state.service) }
-    var databaseKey: ObjectKey { ObjectKey(namespace: volume.namespace, name: databaseName) }
+    var databaseKey: ObjectKey { volume.sibling(databaseName) }
 
     func database(_ view: StateView) throws -> Database? {
-        try Database.find(ObjectKey(namespace: volume.namespace, name: state.app), state.service, view).flatMap {
+        try Database.find(volume.sibling(state.app), state.service, view).flatMap {
             $0.volume == volume ? $0 : nil
         }
     }

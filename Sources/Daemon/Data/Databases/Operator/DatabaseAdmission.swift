@@ -79,7 +79,7 @@ struct DatabaseAdmission: ServiceOperator {
                 "cannot rename app `\(app)`: the secrets and backups of its database are named after it",
                 hint: "create another database, and fill it with `hivemind database restore --source`")
         case .renameVolume(let volume, let name):
-            try await admit(overwriting: ObjectKey(namespace: volume.namespace, name: name), backend)
+            try await admit(overwriting: volume.sibling(name), backend)
             let owner: Database? = try await backend.state.read { try Self.owner(of: volume, $0)?.database($0) }
             if owner != nil { try await admit(overwriting: volume, backend) }
         case .deleteSecret(let secret):
@@ -275,7 +275,7 @@ struct DatabaseAdmission: ServiceOperator {
     /// A service that becomes a database must not start empty beside its data.
     private static func checkData(of spec: ServiceSpec, in app: ObjectKey, _ pattern: String, _ view: StateView) throws
     {
-        func key(_ name: String) -> ObjectKey { ObjectKey(namespace: app.namespace, name: name) }
+        func key(_ name: String) -> ObjectKey { app.sibling(name) }
         let first: String = ReplicaVolumes.name(pattern, of: 1)
         let old: ServiceSpec? = try view.services(of: app).first {
             $0.name == spec.name && !DatabaseService.isDatabase($0.spec)
@@ -321,7 +321,7 @@ struct DatabaseAdmission: ServiceOperator {
             guard let pattern = DatabaseService.volume(of: spec) else { continue }
             let volume: ObjectKey = app.key.sibling(pattern)
             let names: DatabaseView = DatabaseView(spec, of: app.key)
-            let password: ObjectKey? = names.passwordSecret.map { ObjectKey(namespace: volume.namespace, name: $0) }
+            let password: ObjectKey? = names.passwordSecret.map { volume.sibling($0) }
             let appSecret: ObjectKey? = provided.first { $0.name == DatabaseSecrets.appSecret(of: names.name) }
             let (stored, isNew, hasPassword): (StoredState?, Bool, Bool) = try await backend.state.read { view in
                 let stored: StoredState? = try StoredState.find(volume, view)

@@ -68,7 +68,7 @@ extension StateView {
         return try !policies.flatMap(\.spec.to).contains { goal in
             switch goal.place {
             case .clients: true
-            case .app(let name, _): try externalService(ObjectKey(namespace: app.namespace, name: name)) != nil
+            case .app(let name, _): try externalService(app.sibling(name)) != nil
             case .namespace: false
             }
         }

@@ -70,13 +70,13 @@ struct DatabaseUpgrades: Sendable {
         case .fail(let reason): try await change(stored) { $0.failUpgrade(reason) }
         case .goBack(let reason): try await change(stored) { $0.goBack(reason) }
         case .removeJob(let id):
-            try await removeJob(ObjectKey(namespace: volume.namespace, name: id))
+            try await removeJob(volume.sibling(id))
             try await change(stored) { state in
                 if state.upgrade?.job == id { state.upgrade?.job = nil } else { state.upgrade?.earlierJob = nil }
             }
         case .enterEpoch:
             let earlier: [DatabaseImage] = try await backend.state.read { view in
-                try view.releases(of: ObjectKey(namespace: volume.namespace, name: stored.state.app))
+                try view.releases(of: volume.sibling(stored.state.app))
                     .filter { $0.rollout?.state == .succeeded }.flatMap(\.services)
                     .filter { DatabaseService.volume(of: $0) == volume.name }.map { DatabaseImage(of: $0) }
             }

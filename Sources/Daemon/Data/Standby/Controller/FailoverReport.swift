@@ -36,14 +36,14 @@ extension StateView {
                     : "to recover writes, mount or back up that node's old copy, volume `\(copy.volume.name)`"
             }
             let restore: Hint? = newer.map { (file: VolumeBackupFile) -> Hint in
-                let copy: ObjectKey = ObjectKey(namespace: standby.volume.namespace, name: "NEW_NAME")
+                let copy: ObjectKey = standby.volume.sibling("NEW_NAME")
                 let action = FixAction(.volumeRestore, copy, options: [("from", file.path)], needsInput: true)
                 return "to read that backup: \(action)"
             }
             return Finding(
                 Reason(.replaced, message, advice: Hint.joined([restore, hint])),
                 Finding.Object("volume", standby.volume), code: "failed_over", severity: .note,
-                affects: users.map { .app(ObjectKey(namespace: standby.volume.namespace, name: $0)) })
+                affects: users.map { .app(standby.volume.sibling($0)) })
         }
     }
 }

@@ -89,7 +89,7 @@ extension TaskRow {
         Set(
             ownSpec.mounts.compactMap { (mount: MountSpec) -> ObjectKey? in
                 guard !mount.readOnly, case .volume(let name) = mount.source else { return nil }
-                return ObjectKey(namespace: app.namespace, name: name)
+                return app.sibling(name)
             })
     }
 }
