@@ -2,7 +2,6 @@
 internal import APIModel
 internal import Alerts
 internal import AppManagement
-internal import Automation
 internal import Backend
 internal import Builds
 internal import ClusterAdmin
@@ -15,7 +14,6 @@ internal import Model
 internal import ModelWeights
 internal import NodeAgent
 internal import NodeMetrics
-internal import OIDCLogin
 internal import Replication
 internal import Secrets
 internal import Sessions

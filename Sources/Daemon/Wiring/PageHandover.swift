@@ -8,7 +8,6 @@ internal import Logging
 internal import Model
 internal import NodeUpgrade
 internal import Programs
-internal import Replication
 
 /// Keeps browsers logged in while the node restarts for `cluster init`, a new address or an upgrade.
 struct PageHandover: Codable {

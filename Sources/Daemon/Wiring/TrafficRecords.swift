@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import AppManagement
-internal import Backend
 package import ContainerNetwork
 internal import Discovery
 package import Findings

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Model
-internal import NodeAgent
 internal import Store
 internal import WebRouting
 

@@ -2,7 +2,6 @@
 internal import DaemonSupport
 internal import Glibc
 internal import Model
-internal import Programs
 internal import ProjectDeploys
 internal import SourcePlan
 

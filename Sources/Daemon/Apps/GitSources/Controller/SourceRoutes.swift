@@ -8,7 +8,6 @@ package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 internal import Replication
-internal import Secrets
 internal import SourcePlan
 internal import Store
 

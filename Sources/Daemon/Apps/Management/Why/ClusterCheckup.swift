@@ -5,7 +5,6 @@ package import ClusterAdmin
 internal import DaemonSupport
 internal import Findings
 internal import Model
-internal import NodeAgent
 internal import Orchestrator
 internal import Replication
 internal import Store

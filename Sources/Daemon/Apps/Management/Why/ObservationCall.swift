@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Backend
 internal import ContainerRuntime
-internal import Control
 internal import DaemonSupport
 internal import Findings
 internal import Model

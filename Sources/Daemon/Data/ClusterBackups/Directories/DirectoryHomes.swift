@@ -2,7 +2,6 @@
 internal import Model
 internal import Orchestrator
 internal import Store
-internal import VolumeData
 
 /// Chooses the node on which each directory of a backup is restored, and keeps the services that mount it there. Pure.
 struct DirectoryHomes: Sendable {

@@ -4,7 +4,6 @@ package import AppManagement
 package import Backend
 package import Control
 internal import DaemonSupport
-internal import Databases
 internal import FeatureAPI
 internal import Logging
 internal import Model

@@ -5,7 +5,6 @@ internal import ClusterAdmin
 package import Control
 internal import DaemonSupport
 internal import FeatureAPI
-internal import Findings
 internal import Model
 internal import Orchestrator
 package import Replication

@@ -4,7 +4,6 @@ internal import AppManagement
 internal import Backend
 internal import Databases
 internal import FeatureAPI
-internal import Findings
 internal import Model
 internal import Orchestrator
 internal import Store

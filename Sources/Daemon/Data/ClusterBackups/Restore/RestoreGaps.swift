@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FeatureAPI
-internal import Findings
 internal import Model
 internal import Orchestrator
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import FeatureAPI
-internal import Findings
 internal import Model
 internal import Orchestrator
 internal import Store

@@ -4,7 +4,6 @@ internal import DaemonSupport
 internal import FeatureAPI
 internal import Model
 internal import Replication
-internal import Secrets
 internal import Store
 internal import VolumeData
 

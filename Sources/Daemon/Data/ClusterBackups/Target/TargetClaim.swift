@@ -6,7 +6,6 @@ internal import FoundationEssentials
 internal import Model
 internal import Programs
 internal import Replication
-internal import Secrets
 internal import Store
 internal import VolumeData
 

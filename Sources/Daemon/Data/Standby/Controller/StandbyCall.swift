@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FeatureAPI
-internal import Model
 internal import Replication
 internal import Sessions
 internal import StandbyPlan
