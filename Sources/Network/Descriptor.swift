@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import CNetlink
 internal import Glibc
+internal import Model
 
 /// An open file, closed when it goes out of scope.
 struct Descriptor: ~Copyable, Sendable {
@@ -47,4 +49,28 @@ enum Sysctl {
         guard count >= 0 else { throw .system("cannot read `net/\(name)`", errno: errno) }
         return String(decoding: bytes.prefix(count).filter { $0 != 10 }, as: UTF8.self)
     }
+}
+
+/// Passes a `sockaddr_in` or a similar struct to a system call such as `bind`.
+func withSocketAddress<Address, Value>(_ address: Address, _ call: (UnsafePointer<sockaddr>, socklen_t) -> Value)
+    -> Value
+{
+    withUnsafePointer(to: address) {
+        $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { call($0, socklen_t(MemoryLayout<Address>.size)) }
+    }
+}
+
+func withSocketAddress<Value>(
+    _ address: IPv4Address, port: UInt16, _ call: (UnsafePointer<sockaddr>, socklen_t) -> Value
+) -> Value {
+    var target = sockaddr_in()
+    target.sin_family = sa_family_t(AF_INET)
+    target.sin_port = port.bigEndian
+    target.sin_addr.s_addr = address.value.bigEndian
+    return withSocketAddress(target, call)
+}
+
+func setOption(_ socket: Int32, _ level: Int32, _ option: Int32, _ value: Int32) {
+    var value = value
+    setsockopt(socket, level, option, &value, socklen_t(MemoryLayout<Int32>.size))
 }

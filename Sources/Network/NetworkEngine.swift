@@ -353,13 +353,13 @@ actor NetworkEngine {
     func conflicts(_ ranges: AddressRanges) throws(NetworkError) -> [NetworkError] {
         let handles = try handles()
         let (routes, links) = (try handles.socket.routes(), try handles.socket.links())
-        let names = Dictionary(links.map { ($0.index, $0.name) }, uniquingKeysWith: { first, _ in first })
+        let names = links.namesByIndex
         return NodeSetup.overlap(ranges, routes: routes, linkNames: names).map { [$0] } ?? []
     }
 
     func freeRanges(insteadOf ranges: AddressRanges) throws(NetworkError) -> AddressRanges {
         let handles = try handles()
-        let names = Dictionary(try handles.socket.links().map { ($0.index, $0.name) }) { first, _ in first }
+        let names = try handles.socket.links().namesByIndex
         return RangeConflict.avoid(ranges, NodeSetup.withoutEncrypted(try handles.socket.routes(), names))
     }
 

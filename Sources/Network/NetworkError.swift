@@ -47,6 +47,14 @@ extension NetworkError {
         return Self(code, "\(what): \(words(errno))", hint: hint, errno: errno)
     }
 
+    static func noMemory(for what: String) -> Self { Self(.exhausted, "cannot allocate memory for \(what)") }
+
+    static func disappeared(_ link: String) -> Self {
+        Self(
+            .notFound, "network interface `\(link)` disappeared",
+            hint: "the interface is recreated automatically on the next attempt")
+    }
+
     private static func words(_ errno: Int32) -> String { strerror(errno).map { String(cString: $0) } ?? "\(errno)" }
 
     private static let needsRoot = "the daemon needs root (CAP_NET_ADMIN and CAP_SYS_ADMIN)"

@@ -47,9 +47,7 @@ struct NodeSetup {
 
     /// A route into the ranges that came while the node runs, as that of a VPN; pure.
     func lateOverlap(_ routes: [Route], _ links: [Link]) -> Reason? {
-        var names: [Int32: String] = [:]
-        for link in links { names[link.index] = link.name }
-        guard let error = Self.overlap(node.ranges, routes: routes, linkNames: names) else { return nil }
+        guard let error = Self.overlap(node.ranges, routes: routes, linkNames: links.namesByIndex) else { return nil }
         return Reason(
             .networkFailed, error.message,
             hint: "delete the conflicting route: the daemon cannot restart while it exists")
@@ -69,7 +67,7 @@ struct NodeSetup {
     func ensure(_ socket: borrowing NetlinkSocket, isRepair: Bool = false) throws(NetworkError) {
         try validate()
         let routes = try socket.routes()
-        let names = Dictionary(try socket.links().map { ($0.index, $0.name) }, uniquingKeysWith: { first, _ in first })
+        let names = try socket.links().namesByIndex
         let isFixed = node.overlay != nil
         let own: [IPv4Subnet] = wantedRoutes.map { (route: Route) -> IPv4Subnet in route.destination }
         let rivals: [Route] = routes.filter { (route: Route) -> Bool in !isRepair || own.contains(route.destination) }

@@ -45,7 +45,7 @@ struct TwinSetup {
         let socket = try NetlinkSocket(twins: twins)
         let links = try socket.links()
         try Self.passOn(links.map(\.name))
-        let names = Dictionary(links.map { ($0.index, $0.name) }, uniquingKeysWith: { first, _ in first })
+        let names = links.namesByIndex
         try NodeSetup(node: node).lead(socket, wantedRoutes, from: try socket.routes(), names)
     }
 

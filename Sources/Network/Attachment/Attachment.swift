@@ -65,11 +65,7 @@ struct Attachment {
         }
         let namespace = try Descriptor(opening: path, O_RDONLY)
         try socket.addPair(name, namespace: namespace, peerAddress: hardware, mtu: mtu)
-        guard let link = try socket.link(named: name.description) else {
-            throw NetworkError(
-                .notFound, "network interface `\(name)` disappeared",
-                hint: "the interface is recreated automatically on the next attempt")
-        }
+        guard let link = try socket.link(named: name.description) else { throw .disappeared(name.description) }
         return link
     }
 

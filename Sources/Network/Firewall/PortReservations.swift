@@ -79,35 +79,18 @@ final class PortReservations {
         let number = socket(AF_INET, Int32(kind.rawValue | SOCK_CLOEXEC.rawValue), 0)
         guard number >= 0 else { throw .system("cannot open a socket", errno: errno) }
         // An address the node does not have yet is kept for the port as well.
-        var isFree: Int32 = 1
-        setsockopt(number, Int32(IPPROTO_IP), IP_FREEBIND, &isFree, socklen_t(MemoryLayout<Int32>.size))
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_port = key.number.bigEndian
-        address.sin_addr.s_addr = own.value.bigEndian
-        var failure: Int32 = attempt(number, address)
+        setOption(number, Int32(IPPROTO_IP), IP_FREEBIND, 1)
+        func attempt() -> Int32 { withSocketAddress(own, port: key.number) { bind(number, $0, $1) } == 0 ? 0 : errno }
+        var failure: Int32 = attempt()
         if failure == EADDRINUSE, key.protocol == .tcp {
             // Connections of a server that has ended linger for a minute. One that listens is in the way all the same.
-            var reuses: Int32 = 1
-            setsockopt(number, SOL_SOCKET, SO_REUSEADDR, &reuses, socklen_t(MemoryLayout<Int32>.size))
-            failure = attempt(number, address)
-            reuses = 0
-            setsockopt(number, SOL_SOCKET, SO_REUSEADDR, &reuses, socklen_t(MemoryLayout<Int32>.size))
+            setOption(number, SOL_SOCKET, SO_REUSEADDR, 1)
+            failure = attempt()
+            setOption(number, SOL_SOCKET, SO_REUSEADDR, 0)
         }
         if failure == 0 { return number }
         close(number)
         if failure == EADDRINUSE { return nil }
         throw .system("cannot reserve port \(key.number)/\(key.protocol.rawValue)", errno: failure)
-    }
-
-    /// - Returns: 0 when the socket has the address, else the number of the error.
-    private static func attempt(_ number: Int32, _ address: sockaddr_in) -> Int32 {
-        var address = address
-        let status = withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(number, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
-            }
-        }
-        return status == 0 ? 0 : errno
     }
 }

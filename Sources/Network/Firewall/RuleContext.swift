@@ -12,9 +12,7 @@ struct RuleContext: ~Copyable {
     ///   - family: of our table.
     ///   - isJSON: lists are given in the form of libnftables-json(5), without the elements of named sets.
     init(_ family: RuleFamily = .v4, isJSON: Bool = false) throws(NetworkError) {
-        guard let raw = nft_ctx_new(UInt32(NFT_CTX_DEFAULT)) else {
-            throw NetworkError(.exhausted, "cannot allocate memory for nftables")
-        }
+        guard let raw = nft_ctx_new(UInt32(NFT_CTX_DEFAULT)) else { throw .noMemory(for: "nftables") }
         self.raw = raw
         self.family = family
         nft_ctx_buffer_error(raw)

@@ -37,3 +37,40 @@ enum RuleFamily: Hashable, Sendable {
             ]
     }
 }
+
+/// The sets and maps that the tables of both families declare.
+extension RuleFamily {
+    var addressType: String { self == .v4 ? "ipv4_addr" : "ipv6_addr" }
+
+    var serviceSets: String {
+        """
+        map svc { type \(addressType) : verdict; }
+        set starting { type \(addressType); }
+        map ep { typeof \(header) daddr . numgen inc mod 1024 : \(header) daddr; }
+        map svc_port { type \(addressType) . inet_proto . inet_service : verdict; }
+        map ep_tcp { typeof \(header) daddr . tcp dport . numgen inc mod 1024 : \(header) daddr . tcp dport; }
+        map ep_udp { typeof \(header) daddr . udp dport . numgen inc mod 1024 : \(header) daddr . udp dport; }
+        """
+    }
+
+    var callerSets: String {
+        """
+        set hairpin { type \(addressType) . \(addressType); }
+        set antispoof { type ifname . \(addressType); }
+        map guards { type \(addressType) : verdict; }
+        set callers { typeof numgen inc mod 1024 . \(header) saddr; }
+        set port_callers { typeof numgen inc mod 1024 . \(header) saddr . meta l4proto . th dport; }
+        """
+    }
+
+    var limitSets: String {
+        """
+        set confined { type \(addressType); }
+        map limits { type \(addressType) : verdict; }
+        set goals { typeof numgen inc mod 1024 . \(header) daddr; }
+        set port_goals { typeof numgen inc mod 1024 . \(header) daddr . meta l4proto . th dport; }
+        set ranges { typeof numgen inc mod 1024 . \(header) daddr; flags interval; }
+        set port_ranges { typeof numgen inc mod 1024 . \(header) daddr . meta l4proto . th dport; flags interval; }
+        """
+    }
+}

@@ -19,7 +19,7 @@ struct Ruleset: Hashable, Sendable {
     /// Containers that have just ended: until the rules of all nodes leave one out, its kernel would refuse who connects. A client
     /// that hears nothing tries again after a second. Health checks of the node come without translation and are not concerned.
     static func silence(_ family: RuleFamily) -> (set: String, rule: String) {
-        let kind = family == .v4 ? "ipv4_addr" : "ipv6_addr"
+        let kind = family.addressType
         return (
             "set silent { type \(kind); flags timeout; timeout 2s; }",
             "\(family.header) daddr @silent meta l4proto tcp ct state new drop"
@@ -33,7 +33,7 @@ struct Ruleset: Hashable, Sendable {
     static func patience(
         _ family: RuleFamily, counting: String = ""
     ) -> (sets: String, chain: String, rule: String) {
-        let kind = family == .v4 ? "ipv4_addr" : "ipv6_addr"
+        let kind = family.addressType
         let answering = "\(family.header) saddr . tcp sport"
         return (
             """
@@ -195,12 +195,7 @@ struct Ruleset: Hashable, Sendable {
 
     private var balancing: String {
         """
-        map svc { type ipv4_addr : verdict; }
-        set starting { type ipv4_addr; }
-        map ep { typeof ip daddr . numgen inc mod 1024 : ip daddr; }
-        map svc_port { type ipv4_addr . inet_proto . inet_service : verdict; }
-        map ep_tcp { typeof ip daddr . tcp dport . numgen inc mod 1024 : ip daddr . tcp dport; }
-        map ep_udp { typeof ip daddr . udp dport . numgen inc mod 1024 : ip daddr . udp dport; }
+        \(family.serviceSets)
         map hostport { type inet_proto . inet_service : verdict; }
         map hp_tcp { typeof tcp dport . numgen inc mod 1024 : ip daddr . tcp dport; }
         map hp_udp { typeof udp dport . numgen inc mod 1024 : ip daddr . udp dport; }
@@ -209,19 +204,10 @@ struct Ruleset: Hashable, Sendable {
         set bound_none { type ipv4_addr . inet_proto . inet_service; }
         set port_led { type inet_proto . inet_service; counter; }
         set port_refused { type inet_proto . inet_service; counter; }
-        set hairpin { type ipv4_addr . ipv4_addr; }
-        set antispoof { type ifname . ipv4_addr; }
-        map guards { type ipv4_addr : verdict; }
-        set callers { typeof numgen inc mod 1024 . ip saddr; }
-        set port_callers { typeof numgen inc mod 1024 . ip saddr . meta l4proto . th dport; }
+        \(family.callerSets)
         set clients { typeof numgen inc mod 1024 . ip saddr; flags interval; }
         set port_clients { typeof numgen inc mod 1024 . ip saddr . meta l4proto . th dport; flags interval; }
-        set confined { type ipv4_addr; }
-        map limits { type ipv4_addr : verdict; }
-        set goals { typeof numgen inc mod 1024 . ip daddr; }
-        set port_goals { typeof numgen inc mod 1024 . ip daddr . meta l4proto . th dport; }
-        set ranges { typeof numgen inc mod 1024 . ip daddr; flags interval; }
-        set port_ranges { typeof numgen inc mod 1024 . ip daddr . meta l4proto . th dport; flags interval; }
+        \(family.limitSets)
         \(Self.silence(family).set)
         \(Refusals.set)
         \(RefusedCalls.set)

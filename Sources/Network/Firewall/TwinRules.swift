@@ -13,27 +13,14 @@ struct TwinRules {
     var body: String {
         let (space, virtual, gateway) = (twins.space, twins[node.ranges.virtual], twins[node.subnet[1]])
         let links = "\"\(LinkName.prefix)*\""
-        let (silence, patience) = (Ruleset.silence(.v6(twins)), Ruleset.patience(.v6(twins)))
+        let family = RuleFamily.v6(twins)
+        let (silence, patience) = (Ruleset.silence(family), Ruleset.patience(family))
         // A program whose first try is IPv6 must hear at once that there is no way; the kernel tells it to few.
         let astray = "iifname \(links) ip6 daddr != \(space) ct state new fib daddr oif missing"
         return """
-            map svc { type ipv6_addr : verdict; }
-            set starting { type ipv6_addr; }
-            map ep { typeof ip6 daddr . numgen inc mod 1024 : ip6 daddr; }
-            map svc_port { type ipv6_addr . inet_proto . inet_service : verdict; }
-            map ep_tcp { typeof ip6 daddr . tcp dport . numgen inc mod 1024 : ip6 daddr . tcp dport; }
-            map ep_udp { typeof ip6 daddr . udp dport . numgen inc mod 1024 : ip6 daddr . udp dport; }
-            set hairpin { type ipv6_addr . ipv6_addr; }
-            set antispoof { type ifname . ipv6_addr; }
-            map guards { type ipv6_addr : verdict; }
-            set callers { typeof numgen inc mod 1024 . ip6 saddr; }
-            set port_callers { typeof numgen inc mod 1024 . ip6 saddr . meta l4proto . th dport; }
-            set confined { type ipv6_addr; }
-            map limits { type ipv6_addr : verdict; }
-            set goals { typeof numgen inc mod 1024 . ip6 daddr; }
-            set port_goals { typeof numgen inc mod 1024 . ip6 daddr . meta l4proto . th dport; }
-            set ranges { typeof numgen inc mod 1024 . ip6 daddr; flags interval; }
-            set port_ranges { typeof numgen inc mod 1024 . ip6 daddr . meta l4proto . th dport; flags interval; }
+            \(family.serviceSets)
+            \(family.callerSets)
+            \(family.limitSets)
             \(silence.set)
             \(patience.sets)
             \(patience.chain)
@@ -69,13 +56,13 @@ struct TwinRules {
                 meta l4proto tcp reject with tcp reset
                 reject with icmpv6 port-unreachable
             }
-            \(ZoneRules.declarations(.v6(twins)))
+            \(ZoneRules.declarations(family))
             chain guarded {
                 type filter hook forward priority -10; policy accept;
                 \(patience.rule)
                 ct state established,related accept
                 \(silence.rule)
-                \(RuleFamily.v6(twins).fromNodes) accept
+                \(family.fromNodes) accept
                 ip6 saddr @confined ip6 daddr != \(space) goto refuse
                 ip6 saddr vmap @limits
                 ip6 daddr vmap @guards

@@ -71,84 +71,67 @@ struct NeededTraffic: Hashable, Sendable {
     static func all(_ situation: Situation) -> [NeededTraffic] {
         let (node, some, other) = (situation.node, "\(LinkName.prefix)a", "\(LinkName.prefix)b")
         let (here, there) = (IPAddress.v4(node.subnet[2]), IPAddress.v4(node.subnet[3]))
-        var all: [NeededTraffic] = [PortProtocol.udp, .tcp].map { transport in
-            NeededTraffic(
-                kind: .names,
-                packet: PacketFilter.Packet(
-                    input: some, source: here, destination: .v4(AddressRanges.nameServer), transport: transport,
-                    port: 53),
-                hook: .input)
+        typealias Packet = PacketFilter.Packet
+        var all: [NeededTraffic] = []
+        func need(_ kind: Kind, at hook: PacketFilter.Hook, _ packet: Packet) {
+            all.append(NeededTraffic(kind: kind, packet: packet, hook: hook))
         }
-        all.append(
-            NeededTraffic(
-                kind: .containers,
-                packet: PacketFilter.Packet(input: some, output: other, source: here, destination: there, port: 80),
-                hook: .forward))
+        for transport in [PortProtocol.udp, .tcp] {
+            need(
+                .names, at: .input,
+                Packet(
+                    input: some, source: here, destination: .v4(AddressRanges.nameServer), transport: transport,
+                    port: 53))
+        }
+        need(.containers, at: .forward, Packet(input: some, output: other, source: here, destination: there, port: 80))
         if let twins = node.twins {
             let (here, there) = (IPAddress.v6(twins[node.subnet[2]]), IPAddress.v6(twins[node.subnet[3]]))
-            all.append(
-                NeededTraffic(
-                    kind: .twins,
-                    packet: PacketFilter.Packet(input: some, output: other, source: here, destination: there, port: 80),
-                    hook: .forward))
+            need(.twins, at: .forward, Packet(input: some, output: other, source: here, destination: there, port: 80))
             if let uplink = situation.twinsUplink {
-                all.append(
-                    NeededTraffic(
-                        kind: .twinsWayOut,
-                        packet: PacketFilter.Packet(
-                            input: some, output: uplink, source: here, destination: twinsElsewhere, port: 443),
-                        hook: .forward))
+                need(
+                    .twinsWayOut, at: .forward,
+                    Packet(input: some, output: uplink, source: here, destination: twinsElsewhere, port: 443))
             }
         }
         guard let uplink = situation.uplink else { return all }
-        all.append(
-            NeededTraffic(
-                kind: .wayOut,
-                packet: PacketFilter.Packet(
-                    input: some, output: uplink, source: here, destination: elsewhere, port: 443), hook: .forward))
+        need(
+            .wayOut, at: .forward, Packet(input: some, output: uplink, source: here, destination: elsewhere, port: 443))
         for port in situation.published.prefix(portsMax) {
-            all.append(
-                NeededTraffic(
-                    kind: .published(HostPort(port)),
-                    packet: PacketFilter.Packet(
-                        input: uplink, output: some, source: elsewhere, destination: here, transport: port.protocol,
-                        port: port.containerPort, isTranslated: true), hook: .forward))
+            need(
+                .published(HostPort(port)), at: .forward,
+                Packet(
+                    input: uplink, output: some, source: elsewhere, destination: here, transport: port.protocol,
+                    port: port.containerPort, isTranslated: true))
         }
         for port in situation.web {
-            all.append(
-                NeededTraffic(
-                    kind: .web(port),
-                    packet: PacketFilter.Packet(
-                        input: uplink, source: elsewhere, destination: .v4(node.overlay?.address ?? node.subnet[1]),
-                        port: port),
-                    hook: .input))
+            need(
+                .web(port), at: .input,
+                Packet(
+                    input: uplink, source: elsewhere, destination: .v4(node.overlay?.address ?? node.subnet[1]),
+                    port: port))
         }
         for port in situation.dns {
-            let packet = PacketFilter.Packet(
+            let packet = Packet(
                 input: uplink, source: elsewhere, destination: .v4(node.overlay?.address ?? node.subnet[1]),
                 transport: port.protocol, port: port.number)
-            all.append(NeededTraffic(kind: .publicDNS, packet: packet, hook: .input))
+            need(.publicDNS, at: .input, packet)
         }
         guard let end = node.overlay else { return all }
         if end.encryption != nil {
-            all.append(
-                NeededTraffic(
-                    kind: .decrypted,
-                    packet: PacketFilter.Packet(
-                        input: EncryptedLink.name, source: .v4(node.ranges.containers.network),
-                        destination: .v4(node.subnet.network), transport: .udp, port: end.port), hook: .input))
+            need(
+                .decrypted, at: .input,
+                Packet(
+                    input: EncryptedLink.name, source: .v4(node.ranges.containers.network),
+                    destination: .v4(node.subnet.network), transport: .udp, port: end.port))
         }
         for address in situation.others {
             let arrival: Arrival = situation.arrivals[address] ?? Arrival(link: uplink, address: end.address)
             for (transport, port) in end.underlayPorts.map({ (PortProtocol.udp, $0) }) + nodePorts.map({ (.tcp, $0) }) {
-                all.append(
-                    NeededTraffic(
-                        kind: .node(address),
-                        packet: PacketFilter.Packet(
-                            input: arrival.link, source: .v4(address), destination: .v4(arrival.address),
-                            transport: transport,
-                            port: port),
-                        hook: .input))
+                need(
+                    .node(address), at: .input,
+                    Packet(
+                        input: arrival.link, source: .v4(address), destination: .v4(arrival.address),
+                        transport: transport, port: port))
             }
         }
         return all

@@ -136,11 +136,7 @@ struct PacketFilter: Equatable, Sendable {
         /// Something before the end may have accepted it.
         var isDoubtful = false
         /// Rules looked at: chains may call one another in more ways than there is time for.
-        private var steps = 0
-
-        init(filter: PacketFilter, packet: Packet, hook: Hook) {
-            (self.filter, self.packet, self.hook) = (filter, packet, hook)
-        }
+        var steps = 0
 
         mutating func outcome(_ key: ChainKey, depth: Int) -> Outcome {
             // The kernel's own limit of calls is 16.

@@ -84,16 +84,8 @@ struct TrafficProbe: Sendable {
     }
 
     private static func connect(_ socket: borrowing Descriptor, _ address: IPv4Address, _ port: UInt16) -> Int32 {
-        var target = sockaddr_in()
-        target.sin_family = sa_family_t(AF_INET)
-        target.sin_port = port.bigEndian
-        target.sin_addr.s_addr = address.value.bigEndian
         let raw = socket.raw
-        return withUnsafePointer(to: &target) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                Glibc.connect(raw, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
-            }
-        }
+        return withSocketAddress(address, port: port) { Glibc.connect(raw, $0, $1) }
     }
 
     private static func wait(_ socket: borrowing Descriptor, _ event: Int32, _ limit: Duration) -> Bool {

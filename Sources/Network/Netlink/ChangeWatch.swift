@@ -30,9 +30,8 @@ final class ChangeWatch {
         let groups: UInt32 = UInt32(RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV4_ROUTE | RTMGRP_IPV4_RULE)
         news = try Self.open(NETLINK_ROUTE, groups: groups | settings)
         questions = try Self.open(NETLINK_NETFILTER, groups: 0)
-        var one: Int32 = 1
         // Without it (before Linux 4.2) changes inside of containers are found by the next thorough look.
-        setsockopt(news.raw, Int32(SOL_NETLINK), Int32(NETLINK_LISTEN_ALL_NSID), &one, 4)
+        setOption(news.raw, Int32(SOL_NETLINK), Int32(NETLINK_LISTEN_ALL_NSID), 1)
         var wait = timeval(tv_sec: 2, tv_usec: 0)
         setsockopt(questions.raw, SOL_SOCKET, SO_RCVTIMEO, &wait, socklen_t(MemoryLayout<timeval>.size))
     }
@@ -43,11 +42,7 @@ final class ChangeWatch {
         var address = sockaddr_nl()
         address.nl_family = sa_family_t(AF_NETLINK)
         address.nl_groups = groups
-        let status = withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(socket.raw, $0, socklen_t(MemoryLayout<sockaddr_nl>.size))
-            }
-        }
+        let status = withSocketAddress(address) { bind(socket.raw, $0, $1) }
         guard status == 0 else { throw .system("cannot listen to netlink \(family)", errno: errno) }
         return socket
     }

@@ -24,9 +24,7 @@ extension NetlinkSocket {
     /// A link without keys, down.
     /// - Throws: `.unsupported` where the kernel has no WireGuard.
     func addWireGuard(_ name: String, tolerating: [Int32] = []) throws(NetworkError) {
-        guard let link = rtnl_link_alloc() else {
-            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
-        }
+        guard let link = rtnl_link_alloc() else { throw .noMemory(for: "a network interface") }
         defer { rtnl_link_put(link) }
         rtnl_link_set_name(link, name)
         rtnl_link_set_type(link, WireGuardMessage.family)

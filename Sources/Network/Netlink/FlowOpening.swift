@@ -33,18 +33,18 @@ extension FlowTable {
 
     private func send(_ opening: FlowOpening, _ kind: UInt32) throws(NetworkError) {
         let isNew = kind == IPCTNL_MSG_CT_NEW.rawValue
-        guard
-            let message = nfnlmsg_alloc_simple(
-                UInt8(NFNL_SUBSYS_CTNETLINK), UInt8(kind), isNew ? NLM_F_CREATE | NLM_F_EXCL : 0,
-                UInt8(twins == nil ? AF_INET : AF_INET6), 0)
-        else { throw NetworkError(.exhausted, "cannot allocate memory for a netlink request") }
-        let (source, destination) = (opening.source, opening.destination)
-        let ports = (opening.sourcePort, opening.destinationPort)
-        put(message, CTA_TUPLE_ORIG, opening.transport, (source, ports.0), (destination, ports.1))
+        guard let message = makeMessage(kind, flags: isNew ? NLM_F_CREATE | NLM_F_EXCL : 0) else {
+            throw .noMemory(for: "a netlink request")
+        }
+        let (from, to) = (
+            (bytes(opening.source), opening.sourcePort), (bytes(opening.destination), opening.destinationPort)
+        )
+        let number: UInt8 = opening.transport == .tcp ? HostPort.tcpNumber : HostPort.udpNumber
+        put(message, CTA_TUPLE_ORIG, number, from, to)
         if isNew {
-            put(message, CTA_TUPLE_REPLY, opening.transport, (destination, ports.1), (source, ports.0))
+            put(message, CTA_TUPLE_REPLY, number, to, from)
             nla_put_u32(message, Int32(CTA_TIMEOUT.rawValue), Self.patienceSeconds.bigEndian)
-            if opening.endpoint != destination { translate(message, CTA_NAT_DST, to: bytes(opening.endpoint)) }
+            if opening.endpoint != opening.destination { translate(message, CTA_NAT_DST, to: bytes(opening.endpoint)) }
             if twins != nil, let client = opening.client { translate(message, CTA_NAT_SRC, to: client.bytes) }
         }
         // Frees the message.
@@ -65,24 +65,27 @@ extension FlowTable {
         }
     }
 
-    private func put(
-        _ message: OpaquePointer, _ kind: ctattr_type, _ transport: PortProtocol, _ from: (IPv4Address, UInt16),
-        _ to: (IPv4Address, UInt16)
+    func put(
+        _ message: OpaquePointer, _ kind: ctattr_type, _ number: UInt8, _ from: ([UInt8], UInt16),
+        _ to: ([UInt8], UInt16)
     ) {
         let kinds = twins == nil ? (CTA_IP_V4_SRC, CTA_IP_V4_DST) : (CTA_IP_V6_SRC, CTA_IP_V6_DST)
         Self.nest(message, kind.rawValue) {
             Self.nest(message, CTA_TUPLE_IP.rawValue) {
-                for (kind, address) in [(kinds.0, from.0), (kinds.1, to.0)] {
-                    let bytes = bytes(address)
+                for (kind, bytes) in [(kinds.0, from.0), (kinds.1, to.0)] {
                     nla_put(message, Int32(kind.rawValue), Int32(bytes.count), bytes)
                 }
             }
             Self.nest(message, CTA_TUPLE_PROTO.rawValue) {
-                let number = transport == .tcp ? HostPort.tcpNumber : HostPort.udpNumber
                 nla_put_u8(message, Int32(CTA_PROTO_NUM.rawValue), number)
                 nla_put_u16(message, Int32(CTA_PROTO_SRC_PORT.rawValue), from.1.bigEndian)
                 nla_put_u16(message, Int32(CTA_PROTO_DST_PORT.rawValue), to.1.bigEndian)
             }
         }
+    }
+
+    func makeMessage(_ kind: UInt32, flags: Int32) -> OpaquePointer? {
+        nfnlmsg_alloc_simple(
+            UInt8(NFNL_SUBSYS_CTNETLINK), UInt8(kind), flags, UInt8(twins == nil ? AF_INET : AF_INET6), 0)
     }
 }

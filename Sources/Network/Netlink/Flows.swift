@@ -79,21 +79,10 @@ struct FlowTable: ~Copyable {
         }
         guard nfnl_ct_test_src_port(raw, 1) != 0, nfnl_ct_test_dst_port(raw, 1) != 0,
             let source = bytes(nfnl_ct_get_src(raw, 1)), let destination = bytes(nfnl_ct_get_dst(raw, 1)),
-            let message = nfnlmsg_alloc_simple(
-                UInt8(NFNL_SUBSYS_CTNETLINK), UInt8(kind), 0, UInt8(twins == nil ? AF_INET : AF_INET6), 0)
+            let message = makeMessage(kind, flags: 0)
         else { return nil }
-        let kinds = twins == nil ? (CTA_IP_V4_SRC, CTA_IP_V4_DST) : (CTA_IP_V6_SRC, CTA_IP_V6_DST)
-        Self.nest(message, CTA_TUPLE_REPLY.rawValue) {
-            Self.nest(message, CTA_TUPLE_IP.rawValue) {
-                nla_put(message, Int32(kinds.0.rawValue), Int32(source.count), source)
-                nla_put(message, Int32(kinds.1.rawValue), Int32(destination.count), destination)
-            }
-            Self.nest(message, CTA_TUPLE_PROTO.rawValue) {
-                nla_put_u8(message, Int32(CTA_PROTO_NUM.rawValue), nfnl_ct_get_proto(raw))
-                nla_put_u16(message, Int32(CTA_PROTO_SRC_PORT.rawValue), nfnl_ct_get_src_port(raw, 1).bigEndian)
-                nla_put_u16(message, Int32(CTA_PROTO_DST_PORT.rawValue), nfnl_ct_get_dst_port(raw, 1).bigEndian)
-            }
-        }
+        let (from, to) = (nfnl_ct_get_src_port(raw, 1), nfnl_ct_get_dst_port(raw, 1))
+        put(message, CTA_TUPLE_REPLY, nfnl_ct_get_proto(raw), (source, from), (destination, to))
         return message
     }
 
@@ -165,15 +154,9 @@ struct FlowTable: ~Copyable {
 
     /// The caller puts each of them.
     private func list(_ filter: FlowFilter?) throws(NetworkError) -> [OpaquePointer] {
-        guard
-            let message = nfnlmsg_alloc_simple(
-                UInt8(NFNL_SUBSYS_CTNETLINK),
-                UInt8(IPCTNL_MSG_CT_GET.rawValue),
-                NLM_F_REQUEST | NLM_F_DUMP,
-                UInt8(twins == nil ? AF_INET : AF_INET6),
-                0
-            )
-        else { throw NetworkError(.exhausted, "cannot allocate memory for a netlink request") }
+        guard let message = makeMessage(IPCTNL_MSG_CT_GET.rawValue, flags: NLM_F_REQUEST | NLM_F_DUMP) else {
+            throw .noMemory(for: "a netlink request")
+        }
         defer { nlmsg_free(message) }
         if let filter { Self.put(filter, twins, message) }
         return try flows(message)

@@ -41,9 +41,7 @@ extension NetlinkSocket {
     /// A message whose only answer is that it was carried out.
     /// - Parameter body: fits a page of memory.
     func tell(_ what: String, _ family: UInt16, _ body: [UInt8]) throws(NetworkError) {
-        guard let message = nlmsg_alloc_simple(Int32(family), 0) else {
-            throw NetworkError(.exhausted, "cannot allocate memory for a netlink request")
-        }
+        guard let message = nlmsg_alloc_simple(Int32(family), 0) else { throw .noMemory(for: "a netlink request") }
         var body = body
         let status = nlmsg_append(message, &body, body.count, Int32(NLMSG_ALIGNTO))
         guard status == 0 else {

@@ -59,13 +59,9 @@ extension NetlinkSocket {
         peerAddress: HardwareAddress,
         mtu: Int?
     ) throws(NetworkError) {
-        guard let link = rtnl_link_veth_alloc() else {
-            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
-        }
+        guard let link = rtnl_link_veth_alloc() else { throw .noMemory(for: "a network interface") }
         defer { rtnl_link_put(link) }
-        guard let peer = rtnl_link_veth_get_peer(link) else {
-            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
-        }
+        guard let peer = rtnl_link_veth_get_peer(link) else { throw .noMemory(for: "a network interface") }
         let ours = try NetlinkAddress(HardwareAddress.gateway)
         let theirs = try NetlinkAddress(peerAddress)
         rtnl_link_set_name(link, name.description)
@@ -91,13 +87,9 @@ extension NetlinkSocket {
     }
 
     private func change(_ index: Int32, _ what: String, _ set: (OpaquePointer) -> Void) throws(NetworkError) {
-        guard let old = rtnl_link_alloc() else {
-            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
-        }
+        guard let old = rtnl_link_alloc() else { throw .noMemory(for: "a network interface") }
         defer { rtnl_link_put(old) }
-        guard let new = rtnl_link_alloc() else {
-            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
-        }
+        guard let new = rtnl_link_alloc() else { throw .noMemory(for: "a network interface") }
         defer { rtnl_link_put(new) }
         rtnl_link_set_ifindex(old, index)
         set(new)
@@ -106,9 +98,7 @@ extension NetlinkSocket {
 
     /// Both ends of a pair. Waits for the kernel's readers: about 20 ms. No error when there is none.
     func deleteLink(_ link: Link) throws(NetworkError) {
-        guard let raw = rtnl_link_alloc() else {
-            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
-        }
+        guard let raw = rtnl_link_alloc() else { throw .noMemory(for: "a network interface") }
         defer { rtnl_link_put(raw) }
         rtnl_link_set_ifindex(raw, link.index)
         try request("cannot delete interface `\(link.name)`", tolerating: [ENODEV]) { rtnl_link_delete($0, raw) }
@@ -170,13 +160,17 @@ extension NetlinkSocket {
         link: Int32,
         _ body: (OpaquePointer) throws(NetworkError) -> Void
     ) throws(NetworkError) {
-        guard let raw = rtnl_addr_alloc() else {
-            throw NetworkError(.exhausted, "cannot allocate memory for an IP address")
-        }
+        guard let raw = rtnl_addr_alloc() else { throw .noMemory(for: "an IP address") }
         defer { rtnl_addr_put(raw) }
         let local = try NetlinkAddress(address, twins)
         rtnl_addr_set_ifindex(raw, link)
         rtnl_addr_set_local(raw, local.raw)
         try body(raw)
+    }
+}
+
+extension [Link] {
+    var namesByIndex: [Int32: String] {
+        Dictionary(map { ($0.index, $0.name) }, uniquingKeysWith: { first, _ in first })
     }
 }

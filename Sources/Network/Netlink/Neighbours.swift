@@ -57,9 +57,7 @@ extension NetlinkSocket {
         hardware: HardwareAddress? = nil,
         address: IPv4Address? = nil
     ) throws(NetworkError) {
-        guard let message = nlmsg_alloc_simple(Int32(type), flags) else {
-            throw NetworkError(.exhausted, "cannot allocate memory for a netlink request")
-        }
+        guard let message = nlmsg_alloc_simple(Int32(type), flags) else { throw .noMemory(for: "a netlink request") }
         var header = ndmsg()
         header.ndm_family = UInt8(family)
         header.ndm_ifindex = link

@@ -16,9 +16,7 @@ struct NetlinkSocket: ~Copyable {
 
     /// - Parameter family: `NETLINK_ROUTE`, `NETLINK_NETFILTER` or `NETLINK_GENERIC`.
     init(family: Int32 = NETLINK_ROUTE, twins: IPv6Twins? = nil) throws(NetworkError) {
-        guard let raw = nl_socket_alloc() else {
-            throw NetworkError(.exhausted, "cannot allocate memory for a netlink socket")
-        }
+        guard let raw = nl_socket_alloc() else { throw .noMemory(for: "a netlink socket") }
         let status = nl_connect(raw, family)
         guard status == 0 else {
             nl_socket_free(raw)

@@ -102,7 +102,7 @@ extension NetlinkSocket {
         _ route: Route,
         _ body: (OpaquePointer) throws(NetworkError) -> Void
     ) throws(NetworkError) {
-        guard let raw = rtnl_route_alloc() else { throw NetworkError(.exhausted, "cannot allocate memory for a route") }
+        guard let raw = rtnl_route_alloc() else { throw .noMemory(for: "a route") }
         defer { rtnl_route_put(raw) }
         let destination = try NetlinkAddress(route.destination, twins, leadsOut: route.leadsOut)
         rtnl_route_set_dst(raw, destination.raw)
@@ -135,9 +135,7 @@ extension NetlinkSocket {
         gateway: IPv4Address?,
         flags: UInt32 = 0
     ) throws(NetworkError) {
-        guard let hop = rtnl_route_nh_alloc() else {
-            throw NetworkError(.exhausted, "cannot allocate memory for a route")
-        }
+        guard let hop = rtnl_route_nh_alloc() else { throw .noMemory(for: "a route") }
         rtnl_route_nh_set_ifindex(hop, link)
         if flags != 0 { rtnl_route_nh_set_flags(hop, flags) }
         rtnl_route_add_nexthop(route, hop)

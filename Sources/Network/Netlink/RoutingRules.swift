@@ -51,9 +51,7 @@ extension NetlinkSocket {
     private func changeRule(
         _ range: IPv4Subnet, _ verb: String, tolerating: [Int32], _ change: (OpaquePointer, OpaquePointer) -> Int32
     ) throws(NetworkError) {
-        guard let rule = rtnl_rule_alloc() else {
-            throw NetworkError(.exhausted, "cannot allocate memory for a routing rule")
-        }
+        guard let rule = rtnl_rule_alloc() else { throw .noMemory(for: "a routing rule") }
         defer { rtnl_rule_put(rule) }
         let destination = try NetlinkAddress(range, twins)
         rtnl_rule_set_dst(rule, destination.raw)

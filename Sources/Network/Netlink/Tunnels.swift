@@ -52,9 +52,7 @@ extension NetlinkSocket {
 
     /// Comes up with the request; nothing is left of it when that is refused.
     func addTunnel(_ device: OverlayDevice) throws(NetworkError) {
-        guard let link = rtnl_link_vxlan_alloc() else {
-            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
-        }
+        guard let link = rtnl_link_vxlan_alloc() else { throw .noMemory(for: "a network interface") }
         defer { rtnl_link_put(link) }
         let hardware = try NetlinkAddress(device.hardware)
         rtnl_link_set_name(link, OverlayDevice.name)
@@ -76,9 +74,7 @@ extension NetlinkSocket {
 
     /// Sets the source address and the interface of the existing device.
     func moveTunnel(to tunnel: Tunnel) throws(NetworkError) {
-        guard let link = rtnl_link_vxlan_alloc() else {
-            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
-        }
+        guard let link = rtnl_link_vxlan_alloc() else { throw .noMemory(for: "a network interface") }
         defer { rtnl_link_put(link) }
         let local = try NetlinkAddress(tunnel.local ?? IPv4Address(value: 0))
         rtnl_link_set_name(link, OverlayDevice.name)

@@ -30,11 +30,7 @@ struct EncryptedLink {
             try socket.addWireGuard(Self.name)
             found = try socket.link(named: Self.name)
         }
-        guard let found else {
-            throw NetworkError(
-                .notFound, "network interface `\(Self.name)` disappeared",
-                hint: "the interface is recreated automatically on the next attempt")
-        }
+        guard let found else { throw .disappeared(Self.name) }
         let wireGuard = try WireGuardSocket()
         do throws(NetworkError) {
             if let device = try wireGuard.device(Self.name), !isRight(device) {

@@ -24,13 +24,11 @@ final class OverlayKnock: Sendable {
         inbound = socket(AF_INET, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue), Int32(IPPROTO_UDP))
         outbound = socket(AF_INET, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         var failure = errno
-        var whole = Int32(IP_PMTUDISC_PROBE)
-        setsockopt(outbound, Int32(IPPROTO_IP), IP_MTU_DISCOVER, &whole, 4)
-        var room: Int32 = 1 << 20
-        setsockopt(inbound, SOL_SOCKET, SO_RCVBUF, &room, 4)
+        setOption(outbound, Int32(IPPROTO_IP), IP_MTU_DISCOVER, Int32(IP_PMTUDISC_PROBE))
+        setOption(inbound, SOL_SOCKET, SO_RCVBUF, 1 << 20)
         var isBound = false
         if outbound >= 0 {
-            isBound = Self.with(own, 0) { bind(outbound, $0, $1) } == 0
+            isBound = withSocketAddress(own, port: 0) { bind(outbound, $0, $1) } == 0
             if !isBound { failure = errno }
         }
         guard inbound >= 0, isBound else {
@@ -82,7 +80,9 @@ final class OverlayKnock: Sendable {
             var packet = Self.magic + nonce + [heard.rawValue, size.rawValue]
             packet += [UInt8](repeating: 0x5a, count: max(0, bytes - packet.count))
             // What cannot be sent does not arrive, which says the same.
-            _ = Self.with(other, port) { sendto(outbound, packet, packet.count, Int32(MSG_DONTWAIT), $0, $1) }
+            _ = withSocketAddress(other, port: port) {
+                sendto(outbound, packet, packet.count, Int32(MSG_DONTWAIT), $0, $1)
+            }
         }
     }
 
@@ -107,19 +107,5 @@ final class OverlayKnock: Sendable {
         else { return nil }
         let from = IPv4Address(value: bytes[12..<16].reduce(0) { $0 << 8 | UInt32($1) })
         return (from, Knocks(rawValue: bytes[body + length - 1]), Knocks(rawValue: bytes[body + length - 2]))
-    }
-
-    private static func with<Value>(
-        _ address: IPv4Address, _ port: UInt16, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Value
-    ) -> Value {
-        var target = sockaddr_in()
-        target.sin_family = sa_family_t(AF_INET)
-        target.sin_port = port.bigEndian
-        target.sin_addr.s_addr = address.value.bigEndian
-        return withUnsafePointer(to: &target) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                body($0, socklen_t(MemoryLayout<sockaddr_in>.size))
-            }
-        }
     }
 }

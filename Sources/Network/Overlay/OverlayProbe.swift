@@ -36,10 +36,8 @@ final class OverlayProbe: Sendable {
         for socket in [echo, datagram, plain] where socket >= 0 {
             setsockopt(socket, Int32(IPPROTO_IP), IP_MTU_DISCOVER, &whole, 4)
         }
-        var one: Int32 = 1
-        setsockopt(plain, SOL_SOCKET, SO_NO_CHECK, &one, 4)
-        var room: Int32 = 1 << 20
-        setsockopt(echo, SOL_SOCKET, SO_RCVBUF, &room, 4)
+        setOption(plain, SOL_SOCKET, SO_NO_CHECK, 1)
+        setOption(echo, SOL_SOCKET, SO_RCVBUF, 1 << 20)
         guard echo >= 0, datagram >= 0, plain >= 0 else {
             throw .system("cannot open a socket for probes", errno: failure)
         }
@@ -91,15 +89,7 @@ final class OverlayProbe: Sendable {
     }
 
     private static func send(_ bytes: [UInt8], to address: IPv4Address, _ port: UInt16, _ socket: Int32) {
-        var target = sockaddr_in()
-        target.sin_family = sa_family_t(AF_INET)
-        target.sin_port = port.bigEndian
-        target.sin_addr.s_addr = address.value.bigEndian
-        _ = withUnsafePointer(to: &target) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                sendto(socket, bytes, bytes.count, Int32(MSG_DONTWAIT), $0, socklen_t(MemoryLayout<sockaddr_in>.size))
-            }
-        }
+        _ = withSocketAddress(address, port: port) { sendto(socket, bytes, bytes.count, Int32(MSG_DONTWAIT), $0, $1) }
     }
 
     private func receive(_ answers: inout [IPv4Address: OverlayDiagnosis.Answers]) {

@@ -40,11 +40,7 @@ struct OverlaySetup {
             try add(wanted, socket)
             index = try socket.link(named: OverlayDevice.name)?.index
         }
-        guard let index else {
-            throw NetworkError(
-                .notFound, "network interface `\(OverlayDevice.name)` disappeared",
-                hint: "the interface is recreated automatically on the next attempt")
-        }
+        guard let index else { throw .disappeared(OverlayDevice.name) }
         try settings()
         return (index, wanted)
     }
@@ -119,7 +115,7 @@ struct OverlaySetup {
     ) throws(NetworkError) -> [RefusedNode] {
         let links = try socket.links()
         let plan = OverlayPlan(node, device: device, encrypted: encryptedLink(links)?.index, nodes)
-        let names = Dictionary(links.map { ($0.index, $0.name) }, uniquingKeysWith: { first, _ in first })
+        let names = links.namesByIndex
         let routes = try socket.routes()
         if let error = NodeSetup.overlap(node.ranges, routes: routes, linkNames: names, isFixed: true) { throw error }
         if let encryption = node.overlay?.encryption {
@@ -196,7 +192,7 @@ struct OverlaySetup {
             isWhole = there != nil
         }
         guard let found, isWhole, wanted.step(from: found) == .keep else { return (Set(nodes.map(\.id)), conditions) }
-        let names = Dictionary(links.map { ($0.index, $0.name) }, uniquingKeysWith: { first, _ in first })
+        let names = links.namesByIndex
         var there = [try entries(socket, found.index, routes: try socket.routes(), names)]
         if let twins = node.twins {
             let socket = try NetlinkSocket(twins: twins)

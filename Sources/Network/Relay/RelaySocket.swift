@@ -33,16 +33,17 @@ enum RelaySocket {
         let kind = key.protocol == .tcp ? SOCK_STREAM : SOCK_DGRAM
         let raw = socket(AF_INET6, Int32(kind.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)
         guard raw >= 0 else { return refusal(errno) }
-        set(raw, Int32(IPPROTO_IPV6), IPV6_V6ONLY, 1)
+        setOption(raw, Int32(IPPROTO_IPV6), IPV6_V6ONLY, 1)
         // An address the node does not have yet is kept for the port as well.
-        set(raw, Int32(IPPROTO_IPV6), IPV6_FREEBIND, 1)
+        setOption(raw, Int32(IPPROTO_IPV6), IPV6_FREEBIND, 1)
         if key.protocol == .tcp {
             // Else connections that ended a moment ago would be in the way of the next daemon. For UDP it means sharing.
-            set(raw, SOL_SOCKET, SO_REUSEADDR, 1)
+            setOption(raw, SOL_SOCKET, SO_REUSEADDR, 1)
         } else {
-            set(raw, Int32(IPPROTO_IPV6), IPV6_RECVPKTINFO, 1)
+            setOption(raw, Int32(IPPROTO_IPV6), IPV6_RECVPKTINFO, 1)
         }
-        let isBound = with(own ?? IPv6Address(low: 0), key.number) { bind(raw, $0, $1) } == 0
+        let isBound =
+            withSocketAddress(socketAddress(own ?? IPv6Address(low: 0), key.number)) { bind(raw, $0, $1) } == 0
         if isBound, key.protocol == .udp || Glibc.listen(raw, SOMAXCONN) == 0 { return .on(raw) }
         let failure = errno
         close(raw)
@@ -79,12 +80,16 @@ enum RelaySocket {
 
     /// Of the node, where a connection came in.
     static func ownAddress(_ raw: Int32) -> IPv6Address? {
+        ownName(raw).map { address($0.sin6_addr) }
+    }
+
+    private static func ownName(_ raw: Int32) -> sockaddr_in6? {
         var own = sockaddr_in6()
         var length = socklen_t(MemoryLayout<sockaddr_in6>.size)
         let status = withUnsafeMutablePointer(to: &own) {
             $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(raw, $0, &length) }
         }
-        return status == 0 ? address(own) : nil
+        return status == 0 ? own : nil
     }
 
     /// Ends a connection so that the other side sees a failure, not an end.
@@ -120,14 +125,8 @@ enum RelaySocket {
             return nil
         }
         // The port is at the same place in the addresses of both families.
-        var name = sockaddr_in6()
-        var length = socklen_t(MemoryLayout<sockaddr_in6>.size)
-        let isBound =
-            with(own, 0, twins) { bind(raw, $0, $1) } == 0
-            && withUnsafeMutablePointer(to: &name) {
-                $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(raw, $0, &length) }
-            } == 0
-        if isBound { return (raw, UInt16(bigEndian: name.sin6_port)) }
+        let isBound = with(own, 0, twins) { bind(raw, $0, $1) } == 0
+        if isBound, let name = ownName(raw) { return (raw, UInt16(bigEndian: name.sin6_port)) }
         close(raw)
         return nil
     }
@@ -138,7 +137,7 @@ enum RelaySocket {
         guard raw >= 0 else { return nil }
         if transport == .tcp {
             tune(raw)
-            set(raw, Int32(IPPROTO_TCP), TCP_SYNCNT, synsMax)
+            setOption(raw, Int32(IPPROTO_TCP), TCP_SYNCNT, synsMax)
         }
         return raw
     }
@@ -147,16 +146,8 @@ enum RelaySocket {
         _ address: IPv4Address, _ port: UInt16, _ twins: IPv6Twins?,
         _ body: (UnsafePointer<sockaddr>, socklen_t) -> Int32
     ) -> Int32 {
-        if let twins { return with(twins[address], port, body) }
-        var target = sockaddr_in()
-        target.sin_family = sa_family_t(AF_INET)
-        target.sin_port = port.bigEndian
-        target.sin_addr.s_addr = address.value.bigEndian
-        return withUnsafePointer(to: target) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                body($0, socklen_t(MemoryLayout<sockaddr_in>.size))
-            }
-        }
+        guard let twins else { return withSocketAddress(address, port: port, body) }
+        return withSocketAddress(socketAddress(twins[address], port), body)
     }
 
     /// Why a connection could not be opened; 0 when it is.
@@ -250,27 +241,12 @@ enum RelaySocket {
         return target
     }
 
-    private static func with(
-        _ address: IPv6Address, _ port: UInt16, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Int32
-    ) -> Int32 {
-        withUnsafePointer(to: socketAddress(address, port)) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                body($0, socklen_t(MemoryLayout<sockaddr_in6>.size))
-            }
-        }
-    }
-
     /// Nothing waits for more to send, and who has vanished is found out within some minutes.
     private static func tune(_ raw: Int32) {
-        set(raw, Int32(IPPROTO_TCP), TCP_NODELAY, 1)
-        set(raw, SOL_SOCKET, SO_KEEPALIVE, 1)
-        set(raw, Int32(IPPROTO_TCP), TCP_KEEPIDLE, 120)
-        set(raw, Int32(IPPROTO_TCP), TCP_KEEPINTVL, 15)
-        set(raw, Int32(IPPROTO_TCP), TCP_KEEPCNT, 4)
-    }
-
-    private static func set(_ raw: Int32, _ level: Int32, _ option: Int32, _ value: Int32) {
-        var value = value
-        setsockopt(raw, level, option, &value, socklen_t(MemoryLayout<Int32>.size))
+        setOption(raw, Int32(IPPROTO_TCP), TCP_NODELAY, 1)
+        setOption(raw, SOL_SOCKET, SO_KEEPALIVE, 1)
+        setOption(raw, Int32(IPPROTO_TCP), TCP_KEEPIDLE, 120)
+        setOption(raw, Int32(IPPROTO_TCP), TCP_KEEPINTVL, 15)
+        setOption(raw, Int32(IPPROTO_TCP), TCP_KEEPCNT, 4)
     }
 }

@@ -22,11 +22,7 @@ struct ProxySocket: Sendable {
             setsockopt(descriptor.raw, SOL_SOCKET, option, &limit, socklen_t(MemoryLayout<timeval>.size))
         }
         let raw = descriptor.raw
-        let status = withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                connect(raw, $0, socklen_t(MemoryLayout<sockaddr_un>.size))
-            }
-        }
+        let status = withSocketAddress(address) { connect(raw, $0, $1) }
         let line = command + "\n"
         guard status == 0, send(descriptor.raw, line, line.utf8.count, Int32(MSG_NOSIGNAL)) == line.utf8.count
         else { return nil }

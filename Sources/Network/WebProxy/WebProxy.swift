@@ -381,17 +381,9 @@ actor WebProxy {
 
     private static func isFree(_ port: UInt16) -> Bool {
         let descriptor = Descriptor(raw: socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0))
-        var yes: Int32 = 1
-        setsockopt(descriptor.raw, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_port = port.bigEndian
         let raw = descriptor.raw
-        return withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(raw, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0
-            }
-        }
+        setOption(raw, SOL_SOCKET, SO_REUSEADDR, 1)
+        return withSocketAddress(IPv4Address(value: 0), port: port) { bind(raw, $0, $1) } == 0
     }
 
     /// A machine may have it built in and turned off.
