@@ -51,9 +51,7 @@ struct DNSMessage: Hashable, Sendable {
 
     var isResponse: Bool { flags & DNSFlags.response != 0 }
     var isTruncated: Bool { flags & DNSFlags.truncated != 0 }
-    var isAuthoritative: Bool { flags & DNSFlags.authoritative != 0 }
     var rcode: UInt16 { flags & 0xf }
-    var isEDNS: Bool { additionals.contains { if case .opt = $0.data { true } else { false } } }
 }
 
 enum DNSType {

@@ -12,14 +12,11 @@ extension Responder.Answer {
         case .external(let external) where isAny || query.type == DNSType.srv: finishPort(of: external, table)
         case .replica(let address):
             twins = query.type == DNSType.aaaa ? table.twins : nil
-            guard isAny || query.type == DNSType.a || twins != nil else {
-                finishEmpty(DNSRcode.noError, serial: table.serial)
-                return
-            }
+            guard isAny || query.type == DNSType.a || twins != nil else { return finishEmpty(serial: table.serial) }
             writeAddress(address, ttl: Responder.endpointTTL)
-            finish(rcode: DNSRcode.noError, answers: 1, authorities: 0)
+            finish(answers: 1)
         case .nameServer where isAny || query.type == DNSType.a: finishAddress(AddressRanges.nameServer.value)
-        case .ports, .external, .nameServer, .noData: finishEmpty(DNSRcode.noError, serial: table.serial)
+        case .ports, .external, .nameServer, .noData: finishEmpty(serial: table.serial)
         case .noSuchName: finishEmpty(DNSRcode.noSuchName, serial: table.serial)
         }
     }
@@ -27,12 +24,11 @@ extension Responder.Answer {
     /// Of the zone.
     mutating func finishNameServer() {
         let name = Table.nameServer
-        buffer.writeMultipleIntegers(
-            UInt16(0xc00c), DNSType.ns, DNSClass.internet, Responder.addressTTL, UInt16(name.wire.count + 1))
+        writeHeader(DNSType.ns, ttl: Responder.addressTTL, length: name.wire.count + 1)
         let target = Target(nameAt: buffer.writerIndex, address: AddressRanges.nameServer.value)
         buffer.write(name)
         let additionals = writeAddresses(of: [target], twins: nil, ttl: Responder.addressTTL)
-        finish(rcode: DNSRcode.noError, answers: 1, authorities: 0)
+        finish(answers: 1)
         count(additionals: additionals)
     }
 
@@ -41,8 +37,7 @@ extension Responder.Answer {
         let vip: UInt32? = tasks ? nil : addresses.vip
         let hosts: [UInt32] = vip.map { [$0] } ?? addresses.endpoints
         guard !ports.isEmpty, !hosts.isEmpty, let service = Table.fullName(of: addresses.service) else {
-            finishEmpty(DNSRcode.noError, serial: table.serial)
-            return
+            return finishEmpty(serial: table.serial)
         }
         let ttl: UInt32 = vip == nil ? Responder.endpointTTL : Responder.addressTTL
         var index = vip == nil ? addresses.nextStart() : 0
@@ -59,7 +54,7 @@ extension Responder.Answer {
             let length = 6 + name.count + 1
             for port in ports {
                 guard buffer.writerIndex + Responder.recordLength + length <= end else { break writing }
-                buffer.writeMultipleIntegers(UInt16(0xc00c), DNSType.srv, DNSClass.internet, ttl, UInt16(length))
+                writeHeader(DNSType.srv, ttl: ttl, length: length)
                 // With a weight of 0 all clients might take the first.
                 buffer.writeMultipleIntegers(UInt16(0), UInt16(1), port.number)
                 if targets.last?.address != host { targets.append(Target(nameAt: buffer.writerIndex, address: host)) }
@@ -71,7 +66,7 @@ extension Responder.Answer {
         let isCut = written < hosts.count * ports.count
         let additionals = writeAddresses(of: targets, twins: table.twins, ttl: ttl)
         finish(
-            rcode: DNSRcode.noError, answers: UInt16(written), authorities: 0,
+            answers: UInt16(written),
             flags: DNSFlags.authoritative | (isCut ? DNSFlags.truncated : 0))
         count(additionals: additionals)
     }
@@ -88,11 +83,11 @@ extension Responder.Answer {
             buffer.writeMultipleIntegers(
                 UInt16(0xc00c), DNSType.aaaa, DNSClass.internet, Responder.addressTTL, UInt16(16), address.high,
                 address.low)
-            finish(rcode: DNSRcode.noError, answers: 1, authorities: 0)
-        case (.address, _): finishEmpty(DNSRcode.noError, serial: table.serial)
+            finish(answers: 1)
+        case (.address, _): finishEmpty(serial: table.serial)
         case (.host(let host), _):
             writeAlias(host)
-            finish(rcode: DNSRcode.noError, answers: 1, authorities: 0)
+            finish(answers: 1)
         }
     }
 
@@ -118,15 +113,14 @@ extension Responder.Answer {
             written += 1
         }
         finish(
-            rcode: found.rcode, answers: written, authorities: 0,
+            rcode: found.rcode, answers: written,
             flags: DNSFlags.authoritative | (isCut ? DNSFlags.truncated : 0))
     }
 
     /// - Returns: where the answer has the host's name.
     @discardableResult
     private mutating func writeAlias(_ host: DNSName) -> UInt16 {
-        buffer.writeMultipleIntegers(
-            UInt16(0xc00c), DNSType.cname, DNSClass.internet, Responder.addressTTL, UInt16(host.wire.count + 1))
+        writeHeader(DNSType.cname, ttl: Responder.addressTTL, length: host.wire.count + 1)
         let nameAt = UInt16(buffer.writerIndex)
         buffer.write(host)
         return nameAt
@@ -134,10 +128,9 @@ extension Responder.Answer {
 
     /// One record: the host itself, as RFC 2782 wants no other name for it, or the name with its address behind the answer.
     private mutating func finishPort(of external: ExternalRecord, _ table: Table) {
-        guard let port = external.port else { return finishEmpty(DNSRcode.noError, serial: table.serial) }
+        guard let port = external.port else { return finishEmpty(serial: table.serial) }
         let target = if case .host(let host) = external.goal { host } else { external.name }
-        buffer.writeMultipleIntegers(
-            UInt16(0xc00c), DNSType.srv, DNSClass.internet, Responder.addressTTL, UInt16(6 + target.wire.count + 1))
+        writeHeader(DNSType.srv, ttl: Responder.addressTTL, length: 6 + target.wire.count + 1)
         buffer.writeMultipleIntegers(UInt16(0), UInt16(1), port.number)
         let nameAt = buffer.writerIndex
         buffer.write(target)
@@ -146,7 +139,7 @@ extension Responder.Answer {
             additionals = writeAddresses(
                 of: [Target(nameAt: nameAt, address: address.value)], twins: nil, ttl: Responder.addressTTL)
         }
-        finish(rcode: DNSRcode.noError, answers: 1, authorities: 0)
+        finish(answers: 1)
         count(additionals: additionals)
     }
 

@@ -60,7 +60,7 @@ struct ZoneAnswer {
     /// Tells the client to ask again over TCP.
     static func truncated(_ query: DNSQuery, _ packet: ByteBuffer) -> ByteBuffer {
         var answer = Responder.Answer(query, packet, limit: Responder.udpBytesMax)
-        answer.finish(rcode: DNSRcode.noError, answers: 0, authorities: 0, flags: DNSFlags.truncated)
+        answer.finish(answers: 0, flags: DNSFlags.truncated)
         return answer.buffer
     }
 
@@ -95,7 +95,7 @@ struct ZoneAnswer {
         }
         // Resolvers remember "no such record" for the TTL of this record.
         if answers == 0 { writeSOA(ttl: Self.shortTTL) }
-        answer.finish(rcode: DNSRcode.noError, answers: answers, authorities: answers == 0 ? 1 : 0)
+        answer.finish(answers: answers, authorities: answers == 0 ? 1 : 0)
         answer.buffer.setInteger(glue + (answer.query.edns == nil ? 0 : 1), at: 10)
     }
 
@@ -114,7 +114,7 @@ struct ZoneAnswer {
 
     private mutating func addIPv6Addresses() {
         for address in zone.addresses.compactMap(\.v6) {
-            writeHeader(DNSType.aaaa, ttl: Self.shortTTL, length: 16)
+            answer.writeHeader(DNSType.aaaa, ttl: Self.shortTTL, length: 16)
             answer.buffer.writeMultipleIntegers(address.high, address.low)
             answers += 1
         }
@@ -123,7 +123,7 @@ struct ZoneAnswer {
     private mutating func addTexts(of name: [UInt8]) {
         for text in zone.texts[String(DNSName(uncheckedWire: name).description.dropLast())] ?? [] {
             let bytes = text.utf8.prefix(255)
-            writeHeader(DNSType.txt, ttl: 1, length: 1 + bytes.count)
+            answer.writeHeader(DNSType.txt, ttl: 1, length: 1 + bytes.count)
             answer.buffer.writeInteger(UInt8(bytes.count))
             answer.buffer.writeBytes(bytes)
             answers += 1
@@ -134,13 +134,13 @@ struct ZoneAnswer {
     private mutating func addNameServers() -> UInt16 {
         var glue: [(offset: Int, address: IPv4Address)] = []
         for label in zone.nameServers {
-            writeHeader(DNSType.ns, ttl: Self.longTTL, length: label.utf8.count + 3)
+            answer.writeHeader(DNSType.ns, ttl: Self.longTTL, length: label.utf8.count + 3)
             if let address = zone.hosts[label] { glue.append((answer.buffer.writerIndex, address)) }
             writeName(label)
             answers += 1
         }
         for (offset, address) in glue {
-            writeHeader(DNSType.a, owner: offset, ttl: Self.longTTL, length: 4)
+            answer.writeHeader(DNSType.a, owner: offset, ttl: Self.longTTL, length: 4)
             answer.buffer.writeInteger(address.value)
         }
         return UInt16(glue.count)
@@ -149,16 +149,12 @@ struct ZoneAnswer {
     /// No secondary server copies the zone, so the serial is constant and the timers are merely the customary ones.
     private mutating func writeSOA(ttl: UInt32) {
         let labels = [zone.nameServers.first ?? "ns", "hostmaster"]
-        writeHeader(DNSType.soa, owner: origin, ttl: ttl, length: labels.reduce(20) { $0 + $1.utf8.count + 3 })
+        answer.writeHeader(DNSType.soa, owner: origin, ttl: ttl, length: labels.reduce(20) { $0 + $1.utf8.count + 3 })
         for label in labels { writeName(label) }
         let (serial, refresh, retry, expire, minimum): (UInt32, UInt32, UInt32, UInt32, UInt32) = (
             1, 14_400, 3600, 1_209_600, 300
         )
         answer.buffer.writeMultipleIntegers(serial, refresh, retry, expire, minimum)
-    }
-
-    private mutating func writeHeader(_ type: UInt16, owner: Int = DNSQuery.headerLength, ttl: UInt32, length: Int) {
-        answer.buffer.writeMultipleIntegers(0xc000 | UInt16(owner), type, DNSClass.internet, ttl, UInt16(length))
     }
 
     private mutating func writeName(_ label: String) {

@@ -87,7 +87,7 @@ final class Responder: Sendable {
             if query.type == DNSType.ptr || query.type == DNSType.any {
                 answer.finishName(name)
             } else {
-                answer.finishEmpty(DNSRcode.noError, serial: table.serial)
+                answer.finishEmpty(serial: table.serial)
             }
             return .answer(answer.buffer)
         }
@@ -109,7 +109,7 @@ final class Responder: Sendable {
             case DNSType.ns: answer.finishNameServer()
             case DNSType.axfr, DNSType.ixfr:
                 return .answer(Self.refusal(query, packet, DNSRcode.refused))
-            default: answer.finishEmpty(DNSRcode.noError, serial: table.serial)
+            default: answer.finishEmpty(serial: table.serial)
             }
         case .external(let external):
             if let host = external.awaited(for: query.type) { return .follow(query, host) }
@@ -120,7 +120,7 @@ final class Responder: Sendable {
                 if query.type == DNSType.srv {
                     answer.finishPorts(addresses.ports, of: addresses, tasks: tasks, table)
                 } else {
-                    answer.finishEmpty(DNSRcode.noError, serial: table.serial)
+                    answer.finishEmpty(serial: table.serial)
                 }
             } else if let own = table.taskNames.addresses(
                 scratch.name, of: addresses.service, tasks: tasks, client: client)
@@ -129,7 +129,7 @@ final class Responder: Sendable {
             } else if let vip = addresses.vip, !tasks {
                 answer.finishAddress(vip)
             } else if addresses.endpoints.isEmpty {
-                answer.finishEmpty(DNSRcode.noError, serial: table.serial)
+                answer.finishEmpty(serial: table.serial)
             } else {
                 answer.finishEndpoints(addresses.endpoints, startingAt: addresses.nextStart())
             }
@@ -158,7 +158,7 @@ final class Responder: Sendable {
         _ query: DNSQuery, _ packet: ByteBuffer, _ rcode: UInt16, extendedRcode: UInt8 = 0
     ) -> ByteBuffer {
         var answer = Answer(query, packet, limit: udpBytesMax)
-        answer.finish(rcode: rcode, answers: 0, authorities: 0, flags: 0, extendedRcode: extendedRcode)
+        answer.finish(rcode: rcode, answers: 0, flags: 0, extendedRcode: extendedRcode)
         return answer.buffer
     }
 
@@ -195,7 +195,7 @@ final class Responder: Sendable {
 
         mutating func finishAddress(_ address: UInt32) {
             writeAddress(address, ttl: Responder.addressTTL)
-            finish(rcode: DNSRcode.noError, answers: 1, authorities: 0)
+            finish(answers: 1)
         }
 
         /// As many as fit; a cut answer is never empty, for old musl takes what is there and never asks again by TCP.
@@ -208,30 +208,30 @@ final class Responder: Sendable {
                 index = index + 1 == all.count ? 0 : index + 1
             }
             finish(
-                rcode: DNSRcode.noError, answers: UInt16(count), authorities: 0,
+                answers: UInt16(count),
                 flags: DNSFlags.authoritative | (count < all.count ? DNSFlags.truncated : 0))
         }
 
         /// - Parameter name: wire form without the root.
         mutating func finishName(_ name: [UInt8]) {
-            buffer.writeMultipleIntegers(
-                UInt16(0xc00c), DNSType.ptr, DNSClass.internet, Responder.endpointTTL, UInt16(name.count + 1))
+            writeHeader(DNSType.ptr, ttl: Responder.endpointTTL, length: name.count + 1)
             buffer.write(DNSName(uncheckedWire: name))
-            finish(rcode: DNSRcode.noError, answers: 1, authorities: 0)
+            finish(answers: 1)
         }
 
-        mutating func finishEmpty(_ rcode: UInt16, serial: UInt32) {
+        mutating func finishEmpty(_ rcode: UInt16 = DNSRcode.noError, serial: UInt32) {
             writeSOA(serial: serial)
             finish(rcode: rcode, answers: 0, authorities: 1)
         }
 
         mutating func finishZone(serial: UInt32) {
             writeSOA(serial: serial)
-            finish(rcode: DNSRcode.noError, answers: 1, authorities: 0)
+            finish(answers: 1)
         }
 
         mutating func finish(
-            rcode: UInt16, answers: UInt16, authorities: UInt16, flags: UInt16 = DNSFlags.authoritative,
+            rcode: UInt16 = DNSRcode.noError, answers: UInt16, authorities: UInt16 = 0,
+            flags: UInt16 = DNSFlags.authoritative,
             extendedRcode: UInt8 = 0
         ) {
             if let edns = query.edns {
@@ -242,6 +242,10 @@ final class Responder: Sendable {
             buffer.setInteger(DNSFlags.response | DNSFlags.recursionAvailable | echoed | flags | rcode, at: 2)
             buffer.setInteger(answers, at: 6)
             buffer.setInteger(authorities, at: 8)
+        }
+
+        mutating func writeHeader(_ type: UInt16, owner: Int = DNSQuery.headerLength, ttl: UInt32, length: Int) {
+            buffer.writeMultipleIntegers(0xc000 | UInt16(owner), type, DNSClass.internet, ttl, UInt16(length))
         }
 
         mutating func writeAddress(_ address: UInt32, ttl: UInt32) {

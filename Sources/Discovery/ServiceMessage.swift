@@ -40,11 +40,11 @@ package struct ServiceMessage: Hashable, Sendable {
 
         package var type: UInt16 {
             switch value {
-            case .address: return ServiceMessage.addressType
-            case .nameServer: return ServiceMessage.nameServerType
-            case .pointer: return ServiceMessage.pointerType
-            case .text: return ServiceMessage.textType
-            case .service: return ServiceMessage.serviceType
+            case .address: ServiceMessage.addressType
+            case .nameServer: ServiceMessage.nameServerType
+            case .pointer: ServiceMessage.pointerType
+            case .text: ServiceMessage.textType
+            case .service: ServiceMessage.serviceType
             }
         }
     }
@@ -76,7 +76,7 @@ package struct ServiceMessage: Hashable, Sendable {
 
     /// Nil for a malformed message. Records of other types are skipped.
     package init?(bytes: [UInt8]) {
-        var reader: DNSReader = DNSReader(bytes: bytes)
+        var reader = DNSReader(bytes: bytes)
         guard let message = try? Self.read(&reader) else { return nil }
         self = message
     }
@@ -106,25 +106,23 @@ package struct ServiceMessage: Hashable, Sendable {
         let length: Int = Int(try reader.integer(UInt16.self))
         let end: Int = reader.at + length
         let value: Value
-        if type == addressType {
-            value = .address(try reader.integer(UInt32.self))
-        } else if type == nameServerType {
-            value = .nameServer(text(of: try reader.name()))
-        } else if type == pointerType {
-            value = .pointer(text(of: try reader.name()))
-        } else if type == serviceType {
+        switch type {
+        case addressType: value = .address(try reader.integer(UInt32.self))
+        case nameServerType: value = .nameServer(text(of: try reader.name()))
+        case pointerType: value = .pointer(text(of: try reader.name()))
+        case serviceType:
             let priority: UInt16 = try reader.integer(UInt16.self)
             _ = try reader.take(2)
             let port: UInt16 = try reader.integer(UInt16.self)
             value = .service(priority: priority, port: port, target: text(of: try reader.name()))
-        } else if type == textType {
+        case textType:
             var items: [String] = []
             while reader.at < end {
                 let size: Int = Int(try reader.integer(UInt8.self))
                 items.append(String(decoding: try reader.take(size), as: UTF8.self))
             }
             value = .text(items)
-        } else {
+        default:
             _ = try reader.take(length)
             return nil
         }
@@ -136,9 +134,7 @@ package struct ServiceMessage: Hashable, Sendable {
 
     /// Nil if a name is not a valid domain name.
     package var bytes: [UInt8]? {
-        var message: DNSMessage = DNSMessage()
-        message.id = id
-        message.flags = flags
+        var message = DNSMessage(id: id, flags: flags)
         for question in questions {
             guard let name = DNSName(question.name) else { return nil }
             message.questions.append(DNSMessage.Question(name: name, type: question.type))
@@ -160,9 +156,7 @@ package struct ServiceMessage: Hashable, Sendable {
             data.write(wire)
         case .service(let priority, let port, let target):
             guard let wire = DNSName(target) else { return nil }
-            data.writeInteger(priority)
-            data.writeInteger(UInt16(0))
-            data.writeInteger(port)
+            data.writeMultipleIntegers(priority, UInt16(0), port)
             data.write(wire)
         case .text(let items):
             for item in items {

@@ -128,3 +128,8 @@ struct Asker {
         try bytes(question(name, type, payload: payload), from: client, overTCP: overTCP).map { try .decode($0) }
     }
 }
+
+extension DNSMessage {
+    var isAuthoritative: Bool { flags & DNSFlags.authoritative != 0 }
+    var isEDNS: Bool { additionals.contains { if case .opt = $0.data { true } else { false } } }
+}
