@@ -230,3 +230,7 @@ struct APIRoutesPage {
         return lines.joined(separator: "\n")
     }
 }
+
+extension DryRun {
+    static func isPossible(_ route: Route) -> Bool { [.supported, .handled].contains(route.dryRun) }
+}

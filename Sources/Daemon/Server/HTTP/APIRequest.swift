@@ -157,7 +157,6 @@ extension APIRequest {
                 .badRequest, "\(name) \(Validation.shown(text)) is not a boolean", hint: "use true or false")
         }
     }
-
 }
 
 // MARK: Conditions
@@ -217,7 +216,7 @@ extension APIRequest {
 
     /// - Throws: `badRequest` naming the field and what is wrong with it.
     package func json<Value: Decodable>(_ type: Value.Type) throws(Problem) -> Value {
-        guard body.readableBytes > 0 else {
+        guard hasBody else {
             throw Problem(.badRequest, "the request has no body", hint: "send a JSON object")
         }
         do {
@@ -235,13 +234,10 @@ extension APIRequest {
 
     private static func text(_ error: DecodingError) -> String {
         switch error {
-        case .keyNotFound(let key, let context):
-            "\(field(context.codingPath + [key])) is missing"
-        case .typeMismatch(_, let context), .valueNotFound(_, let context):
-            "\(field(context.codingPath)): \(context.debugDescription)"
+        case .keyNotFound: "\(field(keys(of: error))) is missing"
         case .dataCorrupted(let context) where context.codingPath.isEmpty:
             "the body is not valid JSON\(context.underlyingError.map { ": \($0)" } ?? "")"
-        case .dataCorrupted(let context):
+        case .typeMismatch(_, let context), .valueNotFound(_, let context), .dataCorrupted(let context):
             "\(field(context.codingPath)): \(context.debugDescription)"
         @unknown default: "the body has an unexpected format"
         }
@@ -309,12 +305,14 @@ extension APIRequest {
             if let index = key.intValue {
                 text += "[\(index)]"
             } else {
-                text += text.isEmpty ? "" : "."
-                for character in key.stringValue {
-                    text += character.isUppercase ? "_\(character.lowercased())" : String(character)
-                }
+                text += (text.isEmpty ? "" : ".") + snakeCase(key.stringValue)
             }
         }
         return text
     }
+}
+
+/// As `JSON.encode` writes keys.
+func snakeCase(_ name: String) -> String {
+    name.map { $0.isUppercase ? "_\($0.lowercased())" : String($0) }.joined()
 }

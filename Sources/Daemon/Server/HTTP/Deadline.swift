@@ -6,58 +6,37 @@ internal import ServiceLifecycle
 /// How long requests may take.
 package struct RequestLimits: Sendable {
     /// From the end of the head to the answer.
-    var ordinary: Duration
+    var ordinary: Duration = .seconds(60)
     /// Pulling and importing images.
-    package var image: Duration
+    package var image: Duration = .seconds(30 * 60)
     /// A connection without a request ends after this time, also one that does not finish its handshake or the head of
     /// a request.
-    package var idle: Duration
+    package var idle: Duration = .seconds(75)
     /// What is left for requests once shutdown began.
-    var drain: Duration
+    var drain: Duration = .seconds(5)
     /// An event stream tells its position at least this often.
-    package var bookmark: Duration
+    package var bookmark: Duration = .seconds(5)
     /// Between two words of an event stream about how far the same job is.
-    package var progress: Duration
+    package var progress: Duration = .seconds(1)
     /// Between two words to an open web page about what changes without an entry of the log, such as who leads.
-    package var overview: Duration
+    package var overview: Duration = .seconds(10)
     /// An event stream ends when its client takes nothing for so long. The client can come back and go on after its
     /// last event.
-    var stall: Duration
+    var stall: Duration = .seconds(60)
     /// Streams without an end at once: events and followed logs. More are refused as busy, so that requests have connections.
-    var streamsMax: Int
+    var streamsMax: Int = 512
     /// Between two checks that the client of such a stream still has the right to it.
-    var recheck: Duration
+    var recheck: Duration = .seconds(2)
     /// JSON bodies.
-    var jsonBytesMax: Int
+    var jsonBytesMax: Int = 4 << 20
     /// Image archives.
-    var archiveBytesMax: Int64
+    var archiveBytesMax: Int64 = 32 << 30
     /// Free space an upload leaves on the disk of the data directory.
-    var reserveBytes: Int64
+    var reserveBytes: Int64 = 512 << 20
     /// Connections served at once; more wait in the backlog of the socket. A browser with the page open keeps up to six.
-    var connectionsMax: Int
+    var connectionsMax: Int = 4096
 
-    package init(
-        ordinary: Duration = .seconds(60), image: Duration = .seconds(30 * 60), idle: Duration = .seconds(75),
-        drain: Duration = .seconds(5), bookmark: Duration = .seconds(5), progress: Duration = .seconds(1),
-        overview: Duration = .seconds(10), stall: Duration = .seconds(60), streamsMax: Int = 512,
-        recheck: Duration = .seconds(2), jsonBytesMax: Int = 4 << 20, archiveBytesMax: Int64 = 32 << 30,
-        reserveBytes: Int64 = 512 << 20, connectionsMax: Int = 4096
-    ) {
-        self.ordinary = ordinary
-        self.image = image
-        self.idle = idle
-        self.drain = drain
-        self.bookmark = bookmark
-        self.progress = progress
-        self.overview = overview
-        self.stall = stall
-        self.streamsMax = streamsMax
-        self.recheck = recheck
-        self.jsonBytesMax = jsonBytesMax
-        self.archiveBytesMax = archiveBytesMax
-        self.reserveBytes = reserveBytes
-        self.connectionsMax = connectionsMax
-    }
+    package init() {}
 
     func deadline(of route: Route, started: NIODeadline) -> NIODeadline {
         route.waitsForPull ? .distantFuture : started + TimeAmount(route.isImageWork ? image : ordinary)

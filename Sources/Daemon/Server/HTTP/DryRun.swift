@@ -60,8 +60,6 @@ package struct DryRun: Sendable {
 
     private static let goneMax = 256
 
-    static func isPossible(_ route: Route) -> Bool { [.supported, .handled].contains(route.dryRun) }
-
     /// Nil for a request that does not ask for one, or only reads.
     /// - Throws: `badRequest` where the route is not prepared for it.
     package static func asked(by request: APIRequest, of route: Route) throws(Problem) -> DryRun? {

@@ -271,16 +271,7 @@ extension ReplyEncoder: Encoder {
         func encode(_ value: String, forKey key: Key) { put(key) { encoder.write(text: value) } }
         func encode(_ value: Double, forKey key: Key) { put(key) { encoder.write(number: value) } }
         func encode(_ value: Float, forKey key: Key) { put(key) { encoder.write(number: value) } }
-        func encode(_ value: Int, forKey key: Key) { put(key, literal: value.description) }
-        func encode(_ value: Int8, forKey key: Key) { put(key, literal: value.description) }
-        func encode(_ value: Int16, forKey key: Key) { put(key, literal: value.description) }
-        func encode(_ value: Int32, forKey key: Key) { put(key, literal: value.description) }
-        func encode(_ value: Int64, forKey key: Key) { put(key, literal: value.description) }
-        func encode(_ value: UInt, forKey key: Key) { put(key, literal: value.description) }
-        func encode(_ value: UInt8, forKey key: Key) { put(key, literal: value.description) }
-        func encode(_ value: UInt16, forKey key: Key) { put(key, literal: value.description) }
-        func encode(_ value: UInt32, forKey key: Key) { put(key, literal: value.description) }
-        func encode(_ value: UInt64, forKey key: Key) { put(key, literal: value.description) }
+        func encode(_ value: some BinaryInteger & Encodable, forKey key: Key) { put(key, literal: value.description) }
         func encode(_ value: some Encodable, forKey key: Key) throws { try put(key) { try encoder.write(value) } }
 
         func nestedContainer<Inner: CodingKey>(keyedBy: Inner.Type, forKey: Key) -> KeyedEncodingContainer<Inner> {
@@ -317,16 +308,7 @@ extension ReplyEncoder: Encoder {
         func encode(_ value: String) { put { encoder.write(text: value) } }
         func encode(_ value: Double) { put { encoder.write(number: value) } }
         func encode(_ value: Float) { put { encoder.write(number: value) } }
-        func encode(_ value: Int) { put(literal: value.description) }
-        func encode(_ value: Int8) { put(literal: value.description) }
-        func encode(_ value: Int16) { put(literal: value.description) }
-        func encode(_ value: Int32) { put(literal: value.description) }
-        func encode(_ value: Int64) { put(literal: value.description) }
-        func encode(_ value: UInt) { put(literal: value.description) }
-        func encode(_ value: UInt8) { put(literal: value.description) }
-        func encode(_ value: UInt16) { put(literal: value.description) }
-        func encode(_ value: UInt32) { put(literal: value.description) }
-        func encode(_ value: UInt64) { put(literal: value.description) }
+        func encode(_ value: some BinaryInteger & Encodable) { put(literal: value.description) }
         func encode(_ value: some Encodable) throws { try put { try encoder.write(value) } }
 
         func nestedContainer<Inner: CodingKey>(keyedBy: Inner.Type) -> KeyedEncodingContainer<Inner> {

@@ -38,7 +38,7 @@ struct RequestPools: Sendable {
     /// - Throws: `busy`.
     func slot(for body: BodyReader, isArchive: Bool, _ caller: Caller) async throws -> CallerPool.Slot? {
         guard caller.poolClient != .administrator, body.hasBody else { return nil }
-        if isArchive { return try await uploads.take(for: caller, within: Self.patience) }
+        if isArchive { return try await uploadSlot(for: caller) }
         guard body.declared ?? .max > Self.smallBodyBytes else { return nil }
         return try await bodies.take(for: caller, within: Self.patience)
     }

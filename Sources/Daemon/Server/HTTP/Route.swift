@@ -57,13 +57,13 @@ package struct Route: Sendable {
     package var onlyReads: Bool = false
     var handler: @Sendable (APIRequest) async throws -> APIReply
 
-    package init(
-        endpoint: EndpointDescription, parts: [Part], isImageWork: Bool, reads: ReadConsistency? = nil,
-        endsByItself: Bool, takesCondition: Bool, dryRun: DryRun.Support, isAudited: Bool, take: Take? = nil,
+    private init(
+        endpoint: EndpointDescription, isImageWork: Bool, reads: ReadConsistency?, endsByItself: Bool,
+        takesCondition: Bool, dryRun: DryRun.Support, isAudited: Bool, take: Take?,
         handler: @escaping @Sendable (APIRequest) async throws -> APIReply
     ) {
         self.endpoint = endpoint
-        self.parts = parts
+        parts = Self.parts(of: endpoint.path)
         action = Authorization.action(of: endpoint, parts: parts)
         self.isImageWork = isImageWork
         self.reads = reads
@@ -149,9 +149,9 @@ extension Route {
         handler: @escaping @Sendable (APIRequest) async throws -> JSONReply<Reply>
     ) {
         self.init(
-            endpoint: endpoint.description, parts: Self.parts(of: endpoint.description.path), isImageWork: isImageWork,
-            reads: reads, endsByItself: endsByItself, takesCondition: takesCondition, dryRun: dryRun,
-            isAudited: isAudited, take: nil, handler: { try await handler($0).untyped })
+            endpoint: endpoint.description, isImageWork: isImageWork, reads: reads, endsByItself: endsByItself,
+            takesCondition: takesCondition, dryRun: dryRun, isAudited: isAudited, take: nil,
+            handler: { try await handler($0).untyped })
     }
 
     /// A route that replies with no body, a stream or bytes.
@@ -162,9 +162,8 @@ extension Route {
         handler: @escaping @Sendable (APIRequest) async throws -> APIReply
     ) {
         self.init(
-            endpoint: endpoint.description, parts: Self.parts(of: endpoint.description.path), isImageWork: isImageWork,
-            reads: reads, endsByItself: endsByItself, takesCondition: takesCondition, dryRun: dryRun,
-            isAudited: isAudited, take: take, handler: handler)
+            endpoint: endpoint.description, isImageWork: isImageWork, reads: reads, endsByItself: endsByItself,
+            takesCondition: takesCondition, dryRun: dryRun, isAudited: isAudited, take: take, handler: handler)
     }
 }
 

@@ -141,7 +141,6 @@ package final class PageSessions: Sendable {
 
     /// 256 random bits.
     package static func secret() -> String {
-        var generator = SystemRandomNumberGenerator()
-        return Hexadecimal.text((0..<32).map { _ in UInt8.random(in: 0...255, using: &generator) })
+        Hexadecimal.text((0..<32).map { _ in UInt8.random(in: 0...255) })
     }
 }

@@ -129,7 +129,7 @@ private final class SchemaPage: Decoder {
     func singleValueContainer() -> any SingleValueDecodingContainer { One(page: self) }
 
     private func add(_ key: any CodingKey, _ schema: JSONValue, isRequired: Bool) {
-        let name = isMap ? Self.any : Self.snakeCase(key.stringValue)
+        let name = isMap ? Self.any : snakeCase(key.stringValue)
         properties[name] = FieldDetails.adding(to: schema, field: name, of: typeName)
         if isRequired { required.append(name) }
     }
@@ -142,12 +142,6 @@ private final class SchemaPage: Decoder {
         }
         parts["type"] = .array([.text(type), "null"])
         return .object(parts)
-    }
-
-    /// As `JSON.encode` writes keys.
-    private static func snakeCase(_ name: String) -> String {
-        name.reduce(into: "") { text, letter in text += letter.isUppercase ? "_\(letter.lowercased())" : String(letter)
-        }
     }
 
     // MARK: - Containers
@@ -165,7 +159,7 @@ private final class SchemaPage: Decoder {
 
         func contains(_ key: Key) -> Bool { true }
         func decodeNil(forKey key: Key) -> Bool {
-            page.optional.insert(SchemaPage.snakeCase(key.stringValue))
+            page.optional.insert(snakeCase(key.stringValue))
             return false
         }
 
@@ -238,16 +232,7 @@ private final class SchemaPage: Decoder {
         func decode(_ type: String.Type) -> String { take("string", "a") }
         func decode(_ type: Double.Type) -> Double { take("number", 1) }
         func decode(_ type: Float.Type) -> Float { take("number", 1) }
-        func decode(_ type: Int.Type) -> Int { take("integer", 1) }
-        func decode(_ type: Int8.Type) -> Int8 { take("integer", 1) }
-        func decode(_ type: Int16.Type) -> Int16 { take("integer", 1) }
-        func decode(_ type: Int32.Type) -> Int32 { take("integer", 1) }
-        func decode(_ type: Int64.Type) -> Int64 { take("integer", 1) }
-        func decode(_ type: UInt.Type) -> UInt { take("integer", 1) }
-        func decode(_ type: UInt8.Type) -> UInt8 { take("integer", 1) }
-        func decode(_ type: UInt16.Type) -> UInt16 { take("integer", 1) }
-        func decode(_ type: UInt32.Type) -> UInt32 { take("integer", 1) }
-        func decode(_ type: UInt64.Type) -> UInt64 { take("integer", 1) }
+        func decode<Number: BinaryInteger & Decodable>(_ type: Number.Type) -> Number { take("integer", 1) }
 
         func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
             let (schema, value) = try page.book.look(type)
