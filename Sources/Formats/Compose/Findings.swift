@@ -37,6 +37,10 @@ public struct ComposeError: Error, Sendable, Equatable, CustomStringConvertible 
 
     init(_ faults: [Fault]) { self.faults = Array(faults.prefix(Self.faultsMax)) }
 
+    init(_ code: Fault.Code, _ message: String, key: String = "", at place: Place? = nil, hint: String? = nil) {
+        faults = [Fault(code: code, place: place, key: key, message: message, hint: hint)]
+    }
+
     public var description: String { faults.map(\.description).joined(separator: "\n") }
 }
 

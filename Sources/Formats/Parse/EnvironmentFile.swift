@@ -211,9 +211,7 @@ package struct EnvironmentFile {
     }
 
     private static func string(_ scalars: ArraySlice<Unicode.Scalar>) -> String {
-        var text = ""
-        text.unicodeScalars.append(contentsOf: scalars)
-        return text
+        String(String.UnicodeScalarView(scalars))
     }
 
     private func fault(_ position: Int, _ what: String, hint: String) -> CLIError {

@@ -63,7 +63,9 @@ import Testing
 
     @Test func `the page of keys is as the program acts`() throws {
         let rows = Project.Service.everyKey.sorted().map { key in
-            guard let entry = KeyTable.service[key] else { return "| `\(key)` | depends on the value | |\n" }
+            let plain: (verdict: KeyFinding.Verdict, message: String)? =
+                KeyTable.plain.contains(key) ? (.honoured, "") : nil
+            guard let entry = KeyTable.service[key] ?? plain else { return "| `\(key)` | depends on the value | |\n" }
             return "| `\(key)` | \(entry.verdict.rawValue) | \(entry.message) |\n"
         }
         try expectGolden(Self.head + rows.joined() + Self.tail, "../../../docs/reference/compose.md")

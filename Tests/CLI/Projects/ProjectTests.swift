@@ -325,7 +325,7 @@ import Testing
 
     @Test func `every key of a service that can be read has a word`() {
         for key in Project.Service.everyKey {
-            #expect(KeyTable.service[key] != nil || KeyTable.weighed.contains(key), "\(key)")
+            #expect(KeyTable.service[key] != nil || KeyTable.weighed.union(KeyTable.plain).contains(key), "\(key)")
         }
     }
 

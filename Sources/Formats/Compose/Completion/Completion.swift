@@ -36,11 +36,9 @@ struct Completion {
         }
         try findings.throwFaults()
         guard !all.isEmpty else {
-            throw ComposeError([
-                Fault(
-                    code: .missing, place: model.place, key: "services", message: "no services are defined",
-                    hint: "add a `services:` section with at least one service that has an `image`")
-            ])
+            throw ComposeError(
+                .missing, "no services are defined", key: "services", at: model.place,
+                hint: "add a `services:` section with at least one service that has an `image`")
         }
         all = all.compactMapValues { withImplied($0.value) }
         var active = profiles

@@ -13,12 +13,10 @@ struct Selection {
         for name in wanted {
             guard let service = services[name] else {
                 let nearest = Suggestion.nearest(to: name, among: services.keys)
-                throw ComposeError([
-                    Fault(
-                        code: .missing, key: "services", message: "service `\(name)` is not defined",
-                        hint: nearest.map { "did you mean `\($0)`?" }
-                            ?? "use one of: \(services.keys.prefix(20).joined(separator: ", "))")
-                ])
+                throw ComposeError(
+                    .missing, "service `\(name)` is not defined", key: "services",
+                    hint: nearest.map { "did you mean `\($0)`?" }
+                        ?? "use one of: \(services.keys.prefix(20).joined(separator: ", "))")
             }
             active.formUnion(service.texts("profiles"))
         }

@@ -52,11 +52,9 @@ public struct ComposeRequest: Sendable {
         }
         if paths.isEmpty { paths = ProjectFiles.find(from: first, access, &findings) }
         guard !paths.isEmpty else {
-            throw ComposeError([
-                Fault(
-                    code: .noProject, key: "", message: "no compose.yaml found in `\(first)` or its parent directories",
-                    hint: "specify the file with -f")
-            ])
+            throw ComposeError(
+                .noProject, "no compose.yaml found in `\(first)` or its parent directories",
+                hint: "specify the file with -f")
         }
         let directory = directory(of: paths)
         if usesDefault, directory != first { try variables.addDefault(in: directory, access, &findings) }
@@ -132,11 +130,8 @@ public struct ComposeRequest: Sendable {
             let name = ProjectName.make(text)
             if !name.isEmpty { return name }
         }
-        throw ComposeError([
-            Fault(
-                code: .missing, key: "name", message: "the project has no name",
-                hint: "add `name: …` to the file, or use -p")
-        ])
+        throw ComposeError(
+            .missing, "the project has no name", key: "name", hint: "add `name: …` to the file, or use -p")
     }
 }
 

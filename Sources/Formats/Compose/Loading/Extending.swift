@@ -92,6 +92,6 @@ extension ModelLoader {
     func fault(
         _ code: Fault.Code, _ message: String, _ trail: Trail, _ value: Value, hint: String? = nil
     ) -> ComposeError {
-        ComposeError([Fault(code: code, place: value.place, key: trail.description, message: message, hint: hint)])
+        ComposeError(code, message, key: trail.description, at: value.place, hint: hint)
     }
 }

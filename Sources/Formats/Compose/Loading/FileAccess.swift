@@ -35,17 +35,14 @@ public struct FileAccess: Sendable {
             case .file: nil
             }
         if let message {
-            throw ComposeError([Fault(code: .missing, place: asker?.place, key: key.description, message: message)])
+            throw ComposeError(.missing, message, key: key.description, at: asker?.place)
         }
         let bytes: [UInt8]
         do throws(Failure) {
             bytes = try read(path)
         } catch {
-            throw ComposeError([
-                Fault(
-                    code: .unreadable, place: asker?.place, key: key.description,
-                    message: "cannot read file `\(path)`: \(error.reason)")
-            ])
+            throw ComposeError(
+                .unreadable, "cannot read file `\(path)`: \(error.reason)", key: key.description, at: asker?.place)
         }
         return try FileText.decode(bytes, file: path)
     }

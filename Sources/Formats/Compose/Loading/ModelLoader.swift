@@ -74,11 +74,8 @@ struct ModelLoader {
     mutating func read(_ document: Documents, _ scope: Scope) throws(ComposeError) -> [Value] {
         filesRead += 1
         guard filesRead <= Self.filesMax else {
-            throw ComposeError([
-                Fault(
-                    code: .tooLarge, place: Place(file: document.file, line: 1), key: "",
-                    message: "more than \(Self.filesMax) files are included")
-            ])
+            throw ComposeError(
+                .tooLarge, "more than \(Self.filesMax) files are included", at: Place(file: document.file, line: 1))
         }
         let variables = scope.variables
         let values = try document.values(Interpolation { variables[$0] }, &findings)

@@ -12,14 +12,10 @@ enum ProjectName {
     static func check(_ name: String, from source: String) throws(ComposeError) -> String {
         let made = make(name)
         guard made == name, !made.isEmpty else {
-            throw ComposeError([
-                Fault(
-                    code: .invalidValue, key: "",
-                    message:
-                        "invalid project name `\(name)` from \(source): use only lower-case letters, digits, `_` and "
-                        + "`-`",
-                    hint: made.isEmpty ? nil : "use `\(made)`")
-            ])
+            throw ComposeError(
+                .invalidValue,
+                "invalid project name `\(name)` from \(source): use only lower-case letters, digits, `_` and "
+                    + "`-`", hint: made.isEmpty ? nil : "use `\(made)`")
         }
         return name
     }

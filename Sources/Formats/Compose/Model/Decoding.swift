@@ -56,7 +56,7 @@ extension Project.Network {
     init(name: String, _ map: Mapping, _ place: Place) {
         self.init(
             name: name, realName: map.text("name") ?? name, isExternal: map.flag("external"),
-            isInternal: map.flag("internal"), driver: map.text("driver"), labels: map.pairs("labels"), values: map,
+            isInternal: map.flag("internal"), driver: map.text("driver"), values: map,
             place: place)
     }
 }
@@ -66,7 +66,7 @@ extension Project.Volume {
         self.init(
             name: name, realName: map.text("name") ?? name, isExternal: map.flag("external"),
             driver: map.text("driver"),
-            driverOptions: map.pairs("driver_opts"), labels: map.pairs("labels"), values: map, place: place)
+            driverOptions: map.pairs("driver_opts"), values: map, place: place)
     }
 }
 
@@ -86,7 +86,7 @@ extension Project.Source {
                 .text(map.text("content") ?? "")
             }
         self.init(
-            name: name, realName: map.text("name") ?? name, content: content, labels: map.pairs("labels"), values: map,
+            name: name, realName: map.text("name") ?? name, content: content, values: map,
             place: place)
     }
 }

@@ -71,16 +71,13 @@ extension Project.Port {
         self.init(
             target: target, published: map.text("published").flatMap { Reading.range($0) },
             hostAddress: map.text("host_ip"), kind: map.text("protocol").flatMap { Kind(rawValue: $0) } ?? .tcp,
-            mode: map.text("mode") ?? "ingress", name: map.text("name"), applicationProtocol: map.text("app_protocol"),
-            place: place)
+            mode: map.text("mode") ?? "ingress", name: map.text("name"), place: place)
     }
 }
 
 extension Project.NetworkUse {
     init(_ network: String, _ map: Mapping) {
-        self.init(
-            network: network, aliases: map.texts("aliases"), address4: map.text("ipv4_address"),
-            address6: map.text("ipv6_address"), values: map)
+        self.init(network: network, aliases: map.texts("aliases"), values: map)
     }
 }
 

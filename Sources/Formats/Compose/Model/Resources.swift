@@ -9,7 +9,6 @@ extension Project {
         public var isExternal: Bool
         public var isInternal: Bool
         public var driver: String?
-        public var labels: [String: String]
         public var values: Mapping
         public var place: Place
     }
@@ -22,7 +21,6 @@ extension Project {
         public var isExternal: Bool
         public var driver: String?
         public var driverOptions: [String: String]
-        public var labels: [String: String]
         public var values: Mapping
         public var place: Place
     }
@@ -45,7 +43,6 @@ extension Project {
         /// `PROJECT_NAME`, unless the file says otherwise.
         public var realName: String
         public var content: Content
-        public var labels: [String: String]
         public var values: Mapping
         public var place: Place
     }

@@ -76,7 +76,6 @@ extension Project {
         /// `ingress` or `host`.
         public var mode: String
         public var name: String?
-        public var applicationProtocol: String?
         public var place: Place
     }
 
@@ -84,8 +83,6 @@ extension Project {
         /// The name in the file.
         public var network: String
         public var aliases: [String]
-        public var address4: String?
-        public var address6: String?
         /// All keys, in the long form.
         public var values: Mapping
     }

@@ -230,9 +230,11 @@ extension Schema {
     static let blockIO = Keys([
         Field("weight", .integer),
         Field("weight_device", .list(.keys(Keys([Field("path", .text), Field("weight", .integer)])))),
-        Field("device_read_bps", .list(.keys(Keys([Field("path", .text), Field("rate", .bytes)])))),
-        Field("device_read_iops", .list(.keys(Keys([Field("path", .text), Field("rate", .bytes)])))),
-        Field("device_write_bps", .list(.keys(Keys([Field("path", .text), Field("rate", .bytes)])))),
-        Field("device_write_iops", .list(.keys(Keys([Field("path", .text), Field("rate", .bytes)])))),
+        Field("device_read_bps", rates),
+        Field("device_read_iops", rates),
+        Field("device_write_bps", rates),
+        Field("device_write_iops", rates),
     ])
+
+    private static let rates: Shape = .list(.keys(Keys([Field("path", .text), Field("rate", .bytes)])))
 }

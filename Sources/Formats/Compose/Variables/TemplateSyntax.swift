@@ -25,7 +25,7 @@ package enum TemplateSyntax {
     package static func expand(_ text: String, _ lookup: @escaping (String) -> String?) throws(ComposeError) -> String {
         var interpolation: Interpolation = Interpolation(room: 1 << 20, lookup)
         do { return try interpolation.expand(text) } catch {
-            throw ComposeError([Fault(code: error.code, place: nil, key: "", message: error.message)])
+            throw ComposeError(error.code, error.message)
         }
     }
 

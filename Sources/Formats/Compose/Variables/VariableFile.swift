@@ -129,7 +129,7 @@ package struct VariableFile {
         if let quote = current, quote == "\"" || quote == "'" { return readQuoted(name, quote) }
         let isNote = current == "#" && position > afterSign
         let start = position
-        while let scalar = current, scalar != "\n" { position += 1 }
+        skipLine()
         guard expands else { return keep(name, from: start) }
         var value = text[start..<position]
         if let comment = value.indices.dropFirst().first(where: { value[$0] == "#" && value[$0 - 1] == " " }) {
@@ -273,8 +273,6 @@ package struct VariableFile {
     }
 
     private static func string(_ scalars: ArraySlice<Unicode.Scalar>) -> String {
-        var text = ""
-        text.unicodeScalars.append(contentsOf: scalars)
-        return text
+        String(String.UnicodeScalarView(scalars))
     }
 }

@@ -32,7 +32,7 @@ struct Documents {
         } catch let error as YamlError {
             throw ComposeError([SyntaxFault.make(error, text: text, file: file)])
         } catch {
-            throw ComposeError([Fault(code: .syntax, place: Place(file: file, line: 1), key: "", message: "\(error)")])
+            throw ComposeError(.syntax, "\(error)", at: Place(file: file, line: 1))
         }
     }
 
@@ -67,12 +67,9 @@ struct Documents {
 
     static func tooLarge(_ file: String, _ what: String) -> ComposeError {
         let most = what == "values" || what == "uses of anchors" ? valuesMax : expandedMax
-        return ComposeError([
-            Fault(
-                code: .tooLarge, place: Place(file: file, line: 1), key: "",
-                message: "the file has more than \(most) \(what)",
-                hint: "split the file and list the parts under `include`")
-        ])
+        return ComposeError(
+            .tooLarge, "the file has more than \(most) \(what)", at: Place(file: file, line: 1),
+            hint: "split the file and list the parts under `include`")
     }
 
     /// What would be many values, and many uses of anchors: looked at before a tree is made of them all. Commas and lines may also

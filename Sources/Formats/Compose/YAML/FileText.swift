@@ -8,19 +8,14 @@ enum FileText {
 
     static func decode(_ bytes: [UInt8], file: String) throws(ComposeError) -> String {
         guard bytes.count <= bytesMax else {
-            throw ComposeError([
-                Fault(
-                    code: .tooLarge, key: "",
-                    message: "`\(file)` is too large: \(bytes.count >> 20) MiB, and the limit is \(bytesMax >> 20) MiB",
-                    hint: "move the data to separate files and mount them")
-            ])
+            throw ComposeError(
+                .tooLarge, "`\(file)` is too large: \(bytes.count >> 20) MiB, and the limit is \(bytesMax >> 20) MiB",
+                hint: "move the data to separate files and mount them")
         }
         let text: String
         do { text = try String(userFile: bytes[...]) } catch {
             let place: Place = Place(file: file, line: error.line)
-            throw ComposeError([
-                Fault(code: .unreadable, place: place, key: "", message: NotUTF8.message, hint: NotUTF8.hint)
-            ])
+            throw ComposeError(.unreadable, NotUTF8.message, at: place, hint: NotUTF8.hint)
         }
         return text.utf8.contains(13) ? text.replacing("\r\n", with: "\n").replacing("\r", with: "\n") : text
     }

@@ -109,6 +109,6 @@ struct YAMLExtent {
     }
 
     private func fault(_ code: Fault.Code, _ message: String, hint: String? = nil) -> ComposeError {
-        ComposeError([Fault(code: code, place: Place(file: file, line: line), key: "", message: message, hint: hint)])
+        ComposeError(code, message, at: Place(file: file, line: line), hint: hint)
     }
 }

@@ -13,7 +13,7 @@ package struct PolicyFile {
         "registries", "privileges", "require_digest", "vulnerabilities",
     ]
 
-    private var faults: [(place: Place, what: ServedModelFault)] = []
+    private var faults: [ModelServeFile.Fault] = []
 
     /// - Throws: a usage error with the line of every fault.
     package static func read(_ bytes: [UInt8], file: String) throws(CLIError) -> [AdmissionPolicy] {
@@ -34,15 +34,13 @@ package struct PolicyFile {
             policies.append(policy)
         }
         guard !reader.faults.isEmpty else { return policies }
-        let lines: [String] = reader.faults.map {
-            "\($0.place): \($0.what.key.isEmpty ? "" : "`\($0.what.key)` ")\($0.what.message)"
-        }
+        let lines: [String] = reader.faults.map(\.text)
         throw .usage(
             lines.joined(separator: "\n"), hint: reader.faults.compactMap(\.what.hint).first ?? "nothing was changed")
     }
 
     private mutating func refuse(_ key: String, _ message: String, _ value: Value, hint: String? = nil) {
-        faults.append((value.place, ServedModelFault(key, message, hint: hint)))
+        faults.append(.init(place: value.place, what: ServedModelFault(key, message, hint: hint)))
     }
 
     private mutating func refuseUnknown(_ key: String, among keys: [String], _ value: Value) {
@@ -83,7 +81,7 @@ package struct PolicyFile {
         }
         if document["name"] == nil { refuse("name", "is required", document) }
         guard faults.count == faultsBefore else { return policy }
-        for fault in policy.faults { faults.append(((document[fault.key] ?? document).place, fault)) }
+        for fault in policy.faults { faults.append(.init(place: (document[fault.key] ?? document).place, what: fault)) }
         return policy
     }
 
