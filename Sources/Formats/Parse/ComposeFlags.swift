@@ -7,14 +7,9 @@ package enum ComposeFlags {
     private static let endTimes: Set = ["-t", "--time", "--timeout"]
 
     package struct Found: Hashable, Sendable {
-        package var words: [String]
+        package var words: [String] = []
         /// How long containers were to get for their end; here that is a matter of the service.
         package var seconds: Int?
-
-        package init(words: [String] = [], seconds: Int? = nil) {
-            self.words = words
-            self.seconds = seconds
-        }
     }
 
     /// `--format json` gives `-o json`.

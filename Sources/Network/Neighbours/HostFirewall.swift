@@ -2,6 +2,7 @@
 internal import CNetlink
 internal import Glibc
 internal import Model
+internal import Programs
 
 /// The rules of other programs in the node's namespace: reads them, and has those programs let through what the node
 /// needs where they have a place for it.
@@ -312,13 +313,8 @@ enum LegacyTables {
 
     /// Asking for a table makes it: this only looks which there are.
     static var hasFilter: Bool {
-        guard let file = fopen("/proc/thread-self/net/ip_tables_names", "re") else { return false }
-        defer { fclose(file) }
-        var bytes = [CChar](repeating: 0, count: 256)
-        while fgets(&bytes, Int32(bytes.count), file) != nil {
-            if bytes.prefix(6).elementsEqual("filter".utf8.map { CChar($0) }) { return true }
-        }
-        return false
+        let names: String = readText("/proc/thread-self/net/ip_tables_names") ?? ""
+        return names.split(separator: "\n").contains { $0.hasPrefix("filter") }
     }
 
     /// Number of rules and their size, which change with most changes; nil without such a table.

@@ -102,9 +102,7 @@ final class Deliveries: Sendable {
                 let own = told.filter { $0.target == target.name }
                 group.addTask { await self.tellOne(wanted, incidents, told: own, to: target, now: now, by: send) }
             }
-            var rounds: [Round] = []
-            for await round in group { rounds.append(round) }
-            return rounds
+            return await group.reduce(into: []) { $0.append($1) }
         }
         let heard = rounds.flatMap(\.heard), waiting = Set(rounds.flatMap(\.waiting))
         let done = due.map(\.alert.id).filter { !waiting.contains($0) }

@@ -26,25 +26,15 @@ package struct JobMessenger: Controller {
     /// What the state does not say yet.
     package struct Memory: Sendable {
         /// The last end that each target was told of.
-        var told: [String: JobEndPlace]
+        var told: [String: JobEndPlace] = [:]
         /// Up to this entry everybody has heard everything.
-        var quietThrough: UInt64
-
-        package init(told: [String: JobEndPlace] = [:], quietThrough: UInt64 = 0) {
-            self.told = told
-            self.quietThrough = quietThrough
-        }
+        var quietThrough: UInt64 = 0
     }
 
     /// What one target has yet to hear.
     package struct News: Sendable {
         package var target: NotifyTargetRow
         var ends: [JobEnd]
-
-        package init(target: NotifyTargetRow, ends: [JobEnd]) {
-            self.target = target
-            self.ends = ends
-        }
     }
 
     package var limits: WorkLimits { WorkLimits(deadline: .seconds(600), backoff: Self.interval ... .seconds(5)) }

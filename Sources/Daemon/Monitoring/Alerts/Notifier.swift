@@ -17,14 +17,13 @@ package final class Notifier: Sendable {
     private let state: StateMachine
     private let seal: ClusterSeal
     private let client = HTTPClient(transfersMax: 4, proxies: .environment())
-    private let mail: MailSender
+    private let mail = MailSender()
     private let deliveries: Deliveries
     private let log: Logger
 
-    package init(state: StateMachine, seal: ClusterSeal, mail: MailSender = MailSender(), log: Logger) {
+    package init(state: StateMachine, seal: ClusterSeal, log: Logger) {
         self.state = state
         self.seal = seal
-        self.mail = mail
         self.log = log
         deliveries = Deliveries(log: log)
     }
@@ -147,11 +146,6 @@ package final class Notifier: Sendable {
         package var text: String?
         /// Names the recipients that a mail server rejected while it accepted others.
         package var warning: String?
-
-        package init(status: Int, text: String? = nil) {
-            self.status = status
-            self.text = text
-        }
     }
 
     private func address(of target: NotifyTargetRow) throws -> Secret {

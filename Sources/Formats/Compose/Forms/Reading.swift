@@ -14,11 +14,6 @@ struct Reading {
     /// Ranges are opened up: the ports of all services together.
     var ports = 0
 
-    init(directory: String, home: String?) {
-        self.directory = directory
-        self.home = home
-    }
-
     /// - Returns: nil after a fault that was noted.
     @inline(never) mutating func read(_ value: Value, as shape: Shape) -> Value? {
         // Null changes nothing in a later file. Whether a key may do without a value shows when all files are read.

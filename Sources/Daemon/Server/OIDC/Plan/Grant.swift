@@ -21,7 +21,9 @@ package struct Grant: Hashable, Sendable {
     package var namespace: String?
     package var without: [APIRight]?
     package var ttl: String
+}
 
+extension Grant {
     /// The grant of a person, from the groups in the claims.
     /// - Parameter namespace: the namespace that the person wants to work in.
     package init(_ claims: Claims, from provider: OIDCProvider, namespace: String?) throws(Problem) {
@@ -74,15 +76,6 @@ package struct Grant: Hashable, Sendable {
             ).about(Problem.Subject(kind: Self.actorKind, name: "ci:" + Claims.line(claims.subject)))
         }
         self = try Self.best(of: matching, in: namespace)
-    }
-
-    package init(source: String, name: String, role: APIRole, namespace: String?, without: [APIRight]?, ttl: String) {
-        self.source = source
-        self.name = name
-        self.role = role
-        self.namespace = namespace
-        self.without = without
-        self.ttl = ttl
     }
 
     /// Why none of a person's groups is mapped.
