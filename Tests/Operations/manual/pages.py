@@ -62,6 +62,17 @@ def steps(page):
     return found
 
 
+def sections(page):
+    """The lines below each heading of the second level, by its anchor. The text before the first has the anchor `top`."""
+    text = BLOCK.sub(lambda block: "\n" * block[0].count("\n"), page)
+    starts = {"top": 0}
+    for number, line in enumerate(text.split("\n")):
+        if line.startswith("## "):
+            starts[re.sub(r"[^\w -]", "", line[3:].lower()).replace(" ", "-")] = number
+    ends = [*list(starts.values())[1:], text.count("\n") + 1]
+    return {anchor: range(start, end) for (anchor, start), end in zip(starts.items(), ends, strict=True)}
+
+
 def with_outputs(page, outputs):
     """The page with new output for some commands. `outputs` has pairs of a step and its text."""
     lines = page.split("\n")

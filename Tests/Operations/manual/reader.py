@@ -44,12 +44,16 @@ class Reader:
         self.open(path)
 
     def open(self, path):
-        """Turns to a page. The machines, files and variables stay."""
+        """Turns to a page, or with `page.md#one,two` to these sections. The machines, files and variables stay."""
+        path, _, anchors = str(path).partition("#")
         self.path = CHECKOUT / path if (CHECKOUT / path).exists() else CHECKOUT / "docs" / path
         self.page, self.recorded = self.path.read_text(), []
         self.steps = pages.steps(self.page)
+        if anchors:
+            chosen = [pages.sections(self.page)[anchor] for anchor in anchors.split(",")]
+            self.steps = [step for lines in chosen for step in self.steps if step.line in lines]
         assert self.steps, f"{path} has no commands"
-        self.transcript = CHECKOUT / "out/manual" / f"{self.path.stem}.txt"
+        self.transcript = CHECKOUT / "out/manual" / f"{self.path.stem}-{anchors.split(',')[0]}.txt"
         self.transcript.parent.mkdir(parents=True, exist_ok=True)
         self.transcript.write_text("")
         return self

@@ -11,14 +11,20 @@ from nodes import CHECKOUT
 from . import pages
 from .reader import PageTest
 
-GUIDES = sorted([*CHECKOUT.glob("docs/how-to/*.md"), *CHECKOUT.glob("docs/tutorials/*.md")])
+GUIDES = sorted([*CHECKOUT.glob("docs/guides/*.md"), *CHECKOUT.glob("docs/tutorials/*.md")])
 
 
 class Guides(unittest.TestCase):
-    def test_a_page_with_commands_is_named_by_a_test(self):
+    def test_a_section_with_commands_is_named_by_a_test(self):
         tests = "".join(path.read_text() for path in Path(__file__).parents[1].glob("*/*.py"))
-        untested = [page.name for page in GUIDES if not re.search(rf"[/\"]{page.stem}(\.md)?\"", tests)]
-        self.assertEqual([page.name for page in GUIDES if page.name in untested and pages.steps(page.read_text())], [])
+        untested = []
+        for page in GUIDES:
+            named = re.findall(rf"/{page.name}(?:#([\w,-]+))?\"", tests)
+            lines = {step.line for step in pages.steps(page.read_text())}
+            for anchor, section in pages.sections(page.read_text()).items():
+                if lines & set(section) and not any(not text or anchor in text.split(",") for text in named):
+                    untested.append(f"{page.name}#{anchor}")
+        self.assertEqual(untested, [])
 
     def test_no_page_shows_a_tool_of_the_tests(self):
         self.assertEqual([page.name for page in GUIDES if re.search(r"demo-image|test \$\? -eq", page.read_text())], [])
