@@ -137,7 +137,7 @@ class Sidecar(NodeTest):
             node.cli("image", "import", archive)
         node.cli("deploy", "api", "--image", "hivemind/proxy:1", "--", "httpd", "-f", "-p", "8080", "-h", "/www")
 
-        page = (CHECKOUT / "docs/how-to/service-mesh.md").read_text()
+        page = (CHECKOUT / "docs/guides/network.md").read_text().split("\n## Service mesh")[1]
         manifest = re.search(r"```yaml\n(.*?)```", page, re.S)[1]
         manifest = manifest.replace("haproxy:2.6", "hivemind/proxy:1").replace("example/shop:1.0", "hivemind/hello:1.0")
         (node.directory / "shop.yaml").write_text(manifest)

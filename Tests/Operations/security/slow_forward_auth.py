@@ -47,7 +47,7 @@ class LoginPage(MockHandler):
 class OAuth2Proxy(PageTest):
     def test_a_visitor_logs_in_and_the_app_learns_the_user(self):
         needs(PROGRAM, "oauth2-proxy")
-        reader = self.reader("how-to/login-for-an-app.md", nodes=2, real=True, acme=True)
+        reader = self.reader("guides/routes.md#forward-authentication", nodes=2, real=True, acme=True)
         one = reader.nodes[0]
         issuer = self.enterContext(MockIssuer(address=reader.cluster.network.gateway))
         issuer.RequestHandlerClass = LoginPage
