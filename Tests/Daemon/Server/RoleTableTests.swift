@@ -10,7 +10,7 @@ import Testing
 @testable import DaemonSupport
 @testable import HTTPAPI
 
-/// Sends every route a request from every kind of caller, and compares the answers with the role table of the manual.
+/// Sends every route a request from every kind of caller, and compares the answers with Tests/role-table.md.
 @Suite struct RoleTableTests {
     private struct Row {
         var patterns: [String]
@@ -60,7 +60,7 @@ import Testing
     }
 
     private static func table() throws -> [Row] {
-        try lines(of: "docs/explanation/security.md").map { line in
+        try lines(of: "Tests/role-table.md").map { line in
             let cells = line.components(separatedBy: "|").map { $0.trimmingCharacters(in: .whitespaces) }
             func code(_ cell: String) -> [String] { cell.matches(of: /`([^`]+)`/).map { String($0.1) } }
             return Row(

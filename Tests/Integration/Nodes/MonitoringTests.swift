@@ -12,7 +12,7 @@ extension BlackBox {
                 let inside = ["nsenter", "--net=/run/netns/\(node.netns)", "--"]
                 try await node.cli("app", "deploy", "web", "--image", "web:1").checked()
 
-                // As in docs/how-to/metrics.md.
+                // As in docs/guides/monitoring.md.
                 let token = try await node.json("auth", "token", "create", "--role", "viewer")
                 func context(_ words: String...) async throws -> ShellOutput {
                     try await Shell.run(

@@ -9,7 +9,7 @@ from pathlib import Path
 from nodes import Node, eventually, run
 from page.support import Page
 
-from clusters.test_discovery import EXAMPLES, GARBAGE, PYTHON, TwoClusters, WithMetadata, ip, join, token_of
+from clusters.test_discovery import EXAMPLE, GARBAGE, PYTHON, TwoClusters, WithMetadata, ip, join, token_of
 
 ZEROCONF = """import socket, sys, time, zeroconf as z
 zc, T = z.Zeroconf(interfaces=[sys.argv[1]]), "_hivemind._tcp.local."
@@ -74,7 +74,7 @@ class Discovery(TwoClusters):
         env = {"PYTHONPATH": str(cache / "hivemind/cloud-init/usr/lib/python3/dist-packages")}
         check = "import sys, cloudinit.config.schema as s; s.validate_cloudconfig_file(sys.argv[1], s.get_schema())"
         file = self.link.directory / "user-data"
-        for text, code in (EXAMPLES[0], 0), (EXAMPLES[1], 0), ("#cloud-config\nruncmd: 5\n", 1):
+        for text, code in (EXAMPLE, 0), ("#cloud-config\nruncmd: 5\n", 1):
             file.write_text(text)
             self.spare.run(PYTHON, "-B", "-c", check, file, env=env, code=code)
 

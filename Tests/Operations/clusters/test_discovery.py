@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from nodes import CHECKOUT, Node, NodeTest, eventually, run, temporary_directory
 
-EXAMPLES = re.findall(r"```yaml\n(.*?)```", (CHECKOUT / "docs/how-to/node-discovery.md").read_text(), re.S)
+(EXAMPLE,) = re.findall(r"```yaml\n(#cloud-config.*?)```", (CHECKOUT / "docs/guides/servers.md").read_text(), re.S)
 # Debian's packages are installed for this interpreter.
 PYTHON = "/usr/bin/python3"
 # Answers DNS and mDNS with a record that is cut off, and with a name that points to itself.
@@ -121,7 +121,7 @@ class TwoClusters(NodeTest):
 class Discovery(TwoClusters):
     def test_the_cloud_init_example_joins_the_cluster_of_its_token_among_two(self):
         node = self.link.node(12).start()
-        line = re.search(r"- hivemind (cluster join .*)", EXAMPLES[1])[1]
+        line = re.search(r"- hivemind (cluster join .*)", EXAMPLE)[1]
         words = line.replace("JOIN_TOKEN", self.token).replace("CLUSTER_DOMAIN", "both.test").split()
         for _ in range(2):
             self.assertEqual(node.json(*words, "--advertise", node.address)["id"], self.ours.init["id"])

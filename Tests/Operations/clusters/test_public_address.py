@@ -9,7 +9,7 @@ from nodes import CHECKOUT, NodeTest, eventually
 
 def documented_ports():
     """The ports in the table of requirements.md, such as ("tcp", 4483)."""
-    section = (CHECKOUT / "docs/reference/requirements.md").read_text().split("\n## Ports\n")[1].split("\n## ")[0]
+    section = (CHECKOUT / "docs/guides/requirements.md").read_text().split("\n## Ports\n")[1].split("\n## ")[0]
     rows = re.findall(r"^\| ((?:TCP|UDP)[^|]*)\|", section, re.M)
     return {
         (kind.lower(), int(n)) for row in rows for kind in re.findall("TCP|UDP", row) for n in re.findall(r"\d+", row)
