@@ -10,10 +10,11 @@ import Testing
 /// Pages of the reference say what the program does: every key of Compose files, every exit code.
 @Suite struct KeyPageTests {
     private static let head = """
-        # Compose file reference
+        # Compose keys
 
         This table, generated from the code, shows how Hivemind supports each key of a service in a Docker Compose file. `hivemind app check`
-        reports the same for your file, with line numbers. `version` and keys that start with `x-` have no effect, except [`x-hivemind`](compose-extensions.md).
+        reports the same for your file, with line numbers. `version` and keys that start with `x-` have no effect, except
+        [`x-hivemind`](../guides/compose.md#the-x-hivemind-key).
 
         - *honoured*: supported.
         - *changed*: accepted, but behaves differently than in Docker Compose.
@@ -28,6 +29,8 @@ import Testing
 
     private static let tail = """
 
+        If a service publishes no port, a route can take its port from `expose`.
+
         ## Values that differ
 
         `hivemind up` prints a note for each of these.
@@ -37,6 +40,7 @@ import Testing
         - `stop_grace_period` is at most 7 days, and each time of a health check at most 1 day.
 
         A service can share its network, IPC and PID namespaces with one other service of the file, which must share none itself.
+        A project may list 100,000 ports. `.env` must not be a directory, unless it is a Python virtual environment.
         Mounts of type `image`, `cifs` volumes, volume drivers and `sctp` ports are refused. So are a build secret that is `external` or whose file is
         missing, and `volumes_from` for a service without mounts in the file. Restrictions that would not apply are refused too: custom seccomp and AppArmor
         profiles, a sandbox in `runtime`, a tmpfs size in percent below 50, and the network options `host_binding_ipv4` and `enable_icc: "false"`.
@@ -66,7 +70,7 @@ import Testing
             guard let entry = KeyTable.service[key] else { return "| `\(key)` | depends on the value | |\n" }
             return "| `\(key)` | \(entry.verdict.rawValue) | \(entry.message) |\n"
         }
-        try expectGolden(Self.head + rows.joined() + Self.tail, "../../../docs/reference/compose.md")
+        try expectGolden(Self.head + rows.joined() + Self.tail, "../../../docs/reference/compose-keys.md")
     }
 
     @Test func `every exit code has its row`() throws {

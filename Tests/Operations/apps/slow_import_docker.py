@@ -46,7 +46,7 @@ class OneNode(MoveTest):
         old.start_shop()
         old.compose(ODD_FILES)
         uploads, policies = old.home / "shop/uploads", old.policies()
-        reader = Reader("how-to/migrate-from-docker-compose.md", [node])
+        reader = Reader("guides/move-from-docker.md", [node])
         with Writer(old.address, node.address) as writer:
             node.cli("import", "docker", "old-server", "--dry-run")
             self.assertEqual([node.json(noun, "ls")["items"] for noun in ("app", "volume", "image")], [[], [], []])

@@ -310,7 +310,7 @@ class Simulated(SourceTest):
         from checks.tools import path_of
 
         def job(name):
-            page = (CHECKOUT / "docs/how-to/deploy-from-ci.md").read_text()
+            page = (CHECKOUT / "docs/guides/git-and-ci.md").read_text()
             text = re.search(rf"```yaml\n(# \.{name}.*?)```", page, re.S)[1]
             to_json = "import json, sys, yaml; json.dump(yaml.safe_load(sys.stdin), sys.stdout)"
             return text, json.loads(run("/usr/bin/python3", "-c", to_json, stdin=text).stdout)
@@ -364,7 +364,7 @@ class Simulated(SourceTest):
         self.assertNotIn("sesame", str(view))
 
     def test_the_setup_commands_of_the_ci_guides_have_valid_flags(self):
-        text = (CHECKOUT / "docs/how-to/deploy-from-ci.md").read_text()
+        text = (CHECKOUT / "docs/guides/git-and-ci.md").read_text()
         self.assertTrue(commands := re.findall(r"\$ hivemind ((?:[a-z]+ )+)(.*)", text))
         for verb, rest in commands:
             usage = self.one.cli(*verb.split(), "--help").stdout

@@ -369,7 +369,7 @@ class Declarations(NodeTest):
         for number, message in wanted.items():
             self.assertIn(message, found[number])
 
-        page = (CHECKOUT / "docs/reference/compose-extensions.md").read_text()
+        page = (CHECKOUT / "docs/guides/compose.md").read_text()
         project.path.write_text(page.split("```yaml\n")[1].split("```")[0])
         self.assertEqual(project.cli("app", "check").stdout.count("honoured"), 4)
 

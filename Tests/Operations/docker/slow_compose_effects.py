@@ -108,7 +108,7 @@ class Effects(NodeTest):
         theirs, ours = self.plain
         different = {key: (theirs.get(key), ours.get(key)) for key in theirs | ours if theirs.get(key) != ours.get(key)}
         self.assertEqual({key: values for key, values in different.items() if key not in DEFAULTS}, {})
-        page = (CHECKOUT / "docs/reference/compose.md").read_text()
+        page = (CHECKOUT / "docs/reference/compose-keys.md").read_text()
         for words in [*DEFAULTS.values(), *FOLLOWING.values()]:
             self.assertTrue(words in page, words)
 
