@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A hub process, and simulated clusters that follow docs/reference/fleet-protocol.md."""
+"""A hub process, and simulated clusters that follow docs/guides/hub.md."""
 
 import contextlib
 import http.client

@@ -41,14 +41,14 @@ TERMS = {
     "guides/concepts": ["concept", "task", "replica", "release", "Swarm", "Nomad"],
     "explanation/security": ["threat model", "audit log"],
     "guides/backup-and-recovery": ["backup", "restore", "S3", "restic", "cluster backup", "quorum loss"],
-    "how-to/kubernetes-manifests": ["Kubernetes", "kubectl"],
-    "how-to/docker-commands": ["Docker command", "exec"],
+    "guides/kubernetes": ["Kubernetes", "kubectl", "Helm", "chart", "hook"],
+    "guides/docker": ["Docker command", "exec"],
     "guides/troubleshooting": ["troubleshoot", "exit code", "doctor"],
     "guides/servers": [
         *["create a cluster", "join", "encrypt", "high availability", "failover", "quorum"],
         *["install", "uninstall", "IPv6", "configuration file", "systemd"],
     ],
-    "how-to/install-a-model": ["Hugging Face"],
+    "guides/models": ["Hugging Face", "LLM", "inference", "OpenAI"],
     "guides/network": ["service discovery", "load balancing", "DNS", "published port", "network policies", "egress"]
     + ["firewall", "ufw", "nftables"],
     "guides/monitoring": [
@@ -58,15 +58,12 @@ TERMS = {
     "guides/volumes": ["persistent volume", "NFS", "shared storage"],
     "guides/routes": ["ingress", "HTTPS", "TLS certificate", "Let's Encrypt", "reverse proxy", "access log"]
     + ["basic authentication"],
-    "how-to/serve-a-model": ["LLM", "inference", "OpenAI"],
     "guides/upgrade": ["upgrade"],
     "guides/access": [
         *["remote access", "API token", "RBAC", "certificate rotation"],
         *["namespace", "quota", "multi-tenancy"],
     ],
     "guides/web-ui": ["web UI", "dashboard"],
-    "how-to/helm-charts": ["Helm", "chart", "hook"],
-    "reference/kubernetes": ["Helm"],
     "guides/requirements": ["system requirements", "port", "kernel"],
     "tutorials/first-app": ["getting started"],
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""An operator that runs an app for each Website resource. See docs/how-to/operators.md."""
+"""An operator that runs an app for each Website resource. See docs/guides/operators.md."""
 
 import http.client
 import json

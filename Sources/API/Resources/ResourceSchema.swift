@@ -17,7 +17,7 @@ package struct ResourceSchema: Sendable {
         do { schema = try JSONSchema(root, dialect: isCRD ? .kubernetes : .standard) } catch {
             throw Problem(
                 .invalidSpec, "invalid schema: \(error)",
-                hint: "correct the schema; docs/reference/resources.md lists the supported keywords and the limits")
+                hint: "correct the schema; docs/guides/operators.md lists the supported keywords and the limits")
         }
     }
 

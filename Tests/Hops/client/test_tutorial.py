@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs docs/hops/python-tutorial.md on the real data, with the client from its wheel."""
+"""Runs docs/hops/python.md on the real data, with the client from its wheel."""
 
 import os
 import re
@@ -47,7 +47,7 @@ class TutorialTest(InstalledTest):
     def test_the_online_vector_and_the_served_model_match_the_training_data(self):
         self.install()
         self.addCleanup(self.run_hops, "deployment", "delete", "delays")
-        page = (CHECKOUT / "docs/hops/python-tutorial.md").read_text()
+        page = (CHECKOUT / "docs/hops/python.md").read_text()
         first, *middle, last = re.findall(r"(?ms)^```python\n(.*?)^```$", page)
         # A few flights are enough. None may leave the window of one day while the test runs.
         sample = "flights = flights[(flights.index % 200 == 0) | (flights.month * 100 + flights.day == 1231)]\n"

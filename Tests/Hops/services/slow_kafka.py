@@ -85,7 +85,7 @@ class MockClusterTest(ServiceTest):
             self.assertEqual(result.returncode, 0, block + result.stderr)
             return result.stdout
 
-        blocks = re.findall(r"(?ms)^```sh\n(.*?)^```$", (CHECKOUT / "docs/hops/late-feature.md").read_text())
+        blocks = re.findall(r"(?ms)^```sh\n(.*?)^```$", (CHECKOUT / "docs/hops/data-services.md").read_text())
         expected = ["trips: NULL", "Messages: 3", "Total lag: 2", " 41\n", r"driver_stats_1 +0 +1 +1h .*\(none\)"]
         for block, pattern in zip(blocks, [*expected, "2 rows", "Total lag: 0.*trips: 43"], strict=True):
             self.assertRegex(run(block), "(?s)" + pattern)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The packaged hub runs as an app behind a domain, as docs/how-to/fleet.md describes."""
+"""The packaged hub runs as an app behind a domain, as docs/guides/hub.md describes."""
 
 import json
 import os

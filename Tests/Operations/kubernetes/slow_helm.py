@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`hivemind helm`: secrets, tokens, the web UI, hooks, failures, and the public charts of docs/reference/helm.md.
+"""`hivemind helm`: secrets, tokens, the web UI, hooks, failures, and the public charts of docs/guides/kubernetes.md.
 
 HIVEMIND_CHARTS names a folder with a copy of each of those charts, in a folder of the chart's name.
 """
@@ -516,7 +516,7 @@ class PublicCharts(RealNode):
     def setUpClass(cls):
         if "HIVEMIND_CHARTS" not in os.environ:
             print("\nWARNING: THE PUBLIC HELM CHARTS ARE NOT TESTED: set HIVEMIND_CHARTS", file=sys.stderr)
-            raise unittest.SkipTest("needs HIVEMIND_CHARTS=DIR with the charts of docs/reference/helm.md")
+            raise unittest.SkipTest("needs HIVEMIND_CHARTS=DIR with the charts of docs/guides/kubernetes.md")
         assert cls.PROGRAMS.exists(), "these tests need programs for their images: run `scripts/setup charts`"
         super().setUpClass()
 
