@@ -4,7 +4,7 @@ internal import GRDB
 public import Model
 internal import Raft
 
-/// A private copy of an old state, which is edited until its rows fit the new cluster (decision 48).
+/// A private copy of an old state, which is edited until its rows fit the new cluster (ADR 47).
 ///
 /// This work happens outside the log, so it need not be deterministic. Every method blocks; use one at a time.
 public final class ImportDraft: Sendable {

@@ -3,7 +3,7 @@ public import FoundationEssentials
 internal import GRDB
 public import Model
 
-/// One step of importing the rows of another cluster's state (decision 48). Only `commit` has a visible effect.
+/// One step of importing the rows of another cluster's state (ADR 47). Only `commit` has a visible effect.
 public struct ImportState: Hashable, Codable, Sendable {
     public static let partBytesMax: Int = 512 << 10
     static let partsMax: Int = 4096
@@ -108,6 +108,7 @@ struct ImportedRow: Codable {
 
 enum ImportTables {
     static let statements: String = """
+        -- Imports of a cluster backup. `attempt` and `committed` are log indexes.
         CREATE TABLE IF NOT EXISTS imports (
             id TEXT PRIMARY KEY,
             attempt INTEGER NOT NULL,
@@ -122,6 +123,7 @@ enum ImportTables {
             PRIMARY KEY (attempt, part)
         ) STRICT;
 
+        -- Namespaces whose schedules, git sources and declarations wait for a restore.
         CREATE TABLE IF NOT EXISTS import_holds (
             namespace TEXT NOT NULL,
             import TEXT NOT NULL,

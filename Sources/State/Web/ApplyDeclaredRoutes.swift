@@ -2,7 +2,7 @@
 internal import GRDB
 internal import Model
 
-// Makes the web routes match `ServiceSpec.routes` of the current release (decision 43).
+// Makes the web routes match `ServiceSpec.routes` of the current release (ADR 42).
 extension Applier {
     /// Rejects a release whose routes cannot all be written, and marks those that have to change.
     /// The services must be written already.

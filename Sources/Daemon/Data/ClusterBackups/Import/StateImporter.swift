@@ -7,7 +7,7 @@ internal import Replication
 internal import Secrets
 internal import Store
 
-/// Imports the state of a lost cluster through this cluster's log (decision 48). It runs on the leader.
+/// Imports the state of a lost cluster through this cluster's log (ADR 47). It runs on the leader.
 struct StateImporter: Sendable {
     enum Scope: Hashable, Sendable {
         case everything
