@@ -78,7 +78,7 @@ check: ## Check format, imports, tidy rules, documents and scripts, without a bu
 	@scripts/setup check
 	@scripts/check
 
-docs: ## Regenerate the CLI reference, the table of modules, the README's figures and the list of the web UI's files
+docs: ## Regenerate the CLI reference, the tables of the reference, the table of modules, the README's figures and the list of the web UI's files
 	@scripts/check --write docs
 
 video: ## Record the quickstart video from the web UI of a real node into out/quickstart.mp4 (as root)

@@ -12,6 +12,8 @@ package enum AdmissionAPI {
     package static let get: Endpoint<NoBody, AdmissionPolicy> = Endpoint(
         .get, "/v1/admission-policies/{name}", access: .read(.admission), group: .models,
         summary: "Show an admission policy")
+    /// The policy rejects requests with 403 and a `subject` of kind `admission_policy`. In the mode `warn`,
+    /// `Hivemind-Warning` lists percent-encoded warnings, separated by commas.
     package static let put: Endpoint<AdmissionPolicy, AdmissionChange> = Endpoint(
         .put, "/v1/admission-policies/{name}", access: .write(.admission), group: .models,
         summary: "Create or replace an admission policy", statuses: [200, 201])

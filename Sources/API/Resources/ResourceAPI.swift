@@ -18,6 +18,8 @@ package enum ResourceAPI {
     package static let get = Endpoint<NoBody, RawBody>(
         .get, "/v1/resources/{kind}/{name}", access: .read(.resource), group: .data, summary: "Get a resource",
         replyType: json)
+    /// Keeps finalizers and owners unless it lists them. `apply=true` merges. The header `Hivemind-Change` is
+    /// `created`, `updated`, `unchanged` or `deleted`.
     package static let put = Endpoint<RawBody, RawBody>(
         .put, "/v1/resources/{kind}/{name}", access: .write(.resource), group: .data,
         summary: "Create, replace or apply a resource", query: ["apply"], bodyType: json, replyType: json,
@@ -25,6 +27,7 @@ package enum ResourceAPI {
     package static let patch = Endpoint<RawBody, RawBody>(
         .patch, "/v1/resources/{kind}/{name}", access: .write(.resource), group: .data,
         summary: "Change a resource with a JSON merge patch", bodyType: json, replyType: json)
+    /// Returns 202 while finalizers remain. `cascade` is `background`, `foreground` or `orphan`.
     package static let delete = Endpoint<NoBody, RawBody>(
         .delete, "/v1/resources/{kind}/{name}", access: .write(.resource), group: .data,
         summary: "Delete a resource and its dependents", query: ["cascade"], replyType: json, statuses: [200, 202])
@@ -53,6 +56,7 @@ package enum ResourceAPI {
     package static let schema = Endpoint<NoBody, RawBody>(
         .get, "/v1/resource-definitions/{name}/schema", access: .read(.definition), group: .data,
         summary: "Get the schema of a kind", query: ["version"], replyType: json)
+    /// The body is a CRD, or `{kind, schema, group?, plural?, short_names?, scope?, version?}`.
     package static let define = Endpoint<RawBody, ResourceDefinition>(
         .put, "/v1/resource-definitions/{name}", access: .write(.definition), group: .data,
         summary: "Define a kind with a JSON Schema or a Kubernetes CRD", bodyType: json, statuses: [200, 201])

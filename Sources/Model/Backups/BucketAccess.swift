@@ -7,7 +7,7 @@ public struct BucketAccess: Hashable, Codable, Sendable {
     public var credentials: String
     /// `https://minio.example:9000`. Nil for Amazon's own. With `{bucket}` in it the bucket is a part of the host, else of the path.
     public var endpoint: String?
-    /// Nil for `us-east-1`, which those who have no regions take.
+    /// Nil for `us-east-1`.
     public var region: String?
     /// Marks a place in the target of the cluster's backups, whose keys are in no secret.
     public var cluster: Bool?

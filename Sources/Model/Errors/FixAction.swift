@@ -11,7 +11,7 @@ public struct FixAction: Hashable, Codable, Sendable {
     public var arguments: [String]
     /// Its flags without `--`. A flag that takes no value has an empty one.
     public var options: [String: String]
-    /// Nil if the command names none.
+    /// Nil for `default`, unless the command replaces data.
     public var namespace: String?
     /// The text of a button.
     public var label: String

@@ -3,30 +3,43 @@
 /// RFC 9457 `application/problem+json`.
 public struct Problem: Error, Hashable, Codable, Sendable, CustomStringConvertible, Advising {
     public enum Code: String, Codable, Sendable, CaseIterable {
+        /// Malformed JSON, parameter or header.
         case badRequest = "bad_request"
         case invalidName = "invalid_name"
         case invalidSpec = "invalid_spec"
         case notFound = "not_found"
         case methodNotAllowed = "method_not_allowed"
+        /// With the current state, or with a quota.
         case conflict
+        /// Only events from `oldest_index` to `current_index` are kept.
         case compacted
+        /// A failed condition or an outdated plan.
         case preconditionFailed = "precondition_failed"
+        /// Another app has published the port.
         case portConflict = "port_conflict"
         case volumeInUse = "volume_in_use"
         case imageInUse = "image_in_use"
+        /// Neither the registry nor a reachable node has it.
         case imageNotFound = "image_not_found"
+        /// Corrupt, or for another platform.
         case imageInvalid = "image_invalid"
+        /// The status is 422 if the host name does not resolve.
         case registryUnreachable = "registry_unreachable"
         case registryDenied = "registry_denied"
+        /// The identity provider gave no valid response.
         case providerUnreachable = "provider_unreachable"
         case payloadTooLarge = "payload_too_large"
         case unauthenticated
         case forbidden
+        /// Too many concurrent requests; retry later.
         case busy
         case noLeader = "no_leader"
         case noSpace = "no_space"
+        /// The request may still take effect.
         case timeout
+        /// containerd is not responding.
         case runtimeUnavailable = "runtime_unavailable"
+        /// A bug; report it with `request_id`.
         case `internal` = "internal"
 
         /// The HTTP status this code is sent with.

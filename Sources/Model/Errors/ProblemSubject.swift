@@ -14,8 +14,9 @@ extension Problem {
         public static let notImageArchive = Cause(rawValue: "not_image_archive")
         /// A canary needs at least two replicas.
         public static let tooFewReplicas = Cause(rawValue: "too_few_replicas")
-        /// The caller's role is too low; the request needs this one.
+        /// The request needs the role operator.
         public static let needsOperator = Cause(rawValue: "needs_operator")
+        /// The request needs the role admin.
         public static let needsAdmin = Cause(rawValue: "needs_admin")
         /// The node that answers cannot connect to the node that has the object.
         public static let nodeUnreachable = Cause(rawValue: "node_unreachable")

@@ -9,9 +9,11 @@ public struct Reason: Hashable, Codable, Sendable, CustomStringConvertible, Advi
         // Images
         case imageNotFound = "image_not_found"
         case imageInvalid = "image_invalid"
+        /// The image is not built for this platform.
         case platformUnavailable = "platform_unavailable"
         case registryUnreachable = "registry_unreachable"
         case registryDenied = "registry_denied"
+        /// Content does not match its digest, or a tag differs from the image that a node imported under it.
         case digestMismatch = "digest_mismatch"
         // Containers
         case commandNotFound = "command_not_found"
@@ -19,44 +21,59 @@ public struct Reason: Hashable, Codable, Sendable, CustomStringConvertible, Advi
         case userNotFound = "user_not_found"
         case startFailed = "start_failed"
         case exited = "exited"
+        /// By a signal.
         case killed = "killed"
         case outOfMemory = "out_of_memory"
+        /// The container keeps exiting soon after it starts.
         case crashLoop = "crash_loop"
         case stopped = "stopped"
         case replaced = "replaced"
+        /// The task exited with code 0.
         case completed = "completed"
         case paused = "paused"
         // Placement and networking
         case addressExhausted = "address_exhausted"
+        /// A program on the node listens on the port.
         case portInUse = "port_in_use"
         case networkFailed = "network_failed"
+        /// A DNS lookup failed for a name that may mean a service.
         case nameNotFound = "name_not_found"
+        /// A node's clock differs from the leader's.
         case clockApart = "clock_apart"
+        /// No node can run the task.
         case noNode = "no_node"
+        /// The node was removed from the cluster.
         case nodeLost = "node_lost"
         case nodeDown = "node_down"
         case nodeCordoned = "node_cordoned"
         case nodeDrained = "node_drained"
+        /// The volume is on another node.
         case volumeElsewhere = "volume_elsewhere"
         case constraintUnmet = "constraint_unmet"
         case nodeTainted = "node_tainted"
         case replicasPerNode = "replicas_per_node"
+        /// Too little is unreserved, as for memory and devices below.
         case cpuShort = "cpu_short"
         case memoryShort = "memory_short"
         case deviceShort = "device_short"
         case deviceGone = "device_gone"
+        /// The job in `subject` has borrowed the device.
         case deviceLent = "device_lent"
         // Volumes
         case volumeFailed = "volume_failed"
+        /// The node checks again after 30 s, then with backoff.
         case mountSourceMissing = "mount_source_missing"
         // Secrets and configs
+        /// No node can decrypt the secret at present.
         case secretUnavailable = "secret_unavailable"
+        /// The value is not valid in an environment variable.
         case secretUnfit = "secret_unfit"
         // Runtime and rollout
         case runtimeUnavailable = "runtime_unavailable"
         case deadlineExceeded = "deadline_exceeded"
         case noSpace = "no_space"
         case rolledBack = "rolled_back"
+        /// Another step must finish first.
         case waiting = "waiting"
         case `internal` = "internal"
 
@@ -76,7 +93,7 @@ public struct Reason: Hashable, Codable, Sendable, CustomStringConvertible, Advi
     public var hint: String?
     /// The commands in `hint`, as data.
     public var actions: [FixAction]?
-    /// Narrows down `code`; test it with `has`. Prefer a new cause to a new code, which released clients cannot decode.
+    /// Narrows down `code`. Prefer a new cause to a new code, which released clients cannot decode.
     public var cause: Problem.Cause?
     /// The name of the object that `cause` refers to.
     public var subject: String?

@@ -14,7 +14,7 @@ extension Problem.Cause {
     public static let removalFailed = Self(rawValue: "removal_failed")
     /// The task waits for its image, whose pull has just made progress.
     public static let pulling = Self(rawValue: "pulling")
-    /// A registry rejected the stored login, or limits anonymous pulls. `subject` is the registry, as a `ScopedName`.
+    /// The registry in `subject` rejected the stored login, or limits anonymous pulls.
     public static let registryLogin = Self(rawValue: "registry_login")
     /// The volume in `subject` has lost its data, or was on a node that has left the cluster.
     public static let volumeLost = Self(rawValue: "volume_lost")

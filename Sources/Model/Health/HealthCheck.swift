@@ -97,7 +97,7 @@ public enum TaskHealth: String, Hashable, Codable, Sendable, CaseIterable {
 /// Something that went wrong with a container of a task, kept after the task runs again.
 public struct TaskIncident: Hashable, Codable, Sendable {
     public var at: Timestamp
-    /// Nil when the container went on.
+    /// Nil if the container kept running.
     public var exitCode: Int?
     public var reason: Reason
 

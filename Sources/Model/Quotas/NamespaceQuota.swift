@@ -2,12 +2,12 @@
 
 /// How much the apps and jobs of one namespace may have together. Nil means no limit, or the default of a `StoredKind`.
 public struct NamespaceQuota: Hashable, Codable, Sendable {
-    /// That tasks reserve, in thousandths of a core.
+    /// Reserved by tasks, in thousandths of a core.
     public var cpuMillis: Int?
-    /// That tasks reserve.
+    /// Reserved by tasks.
     public var memoryBytes: Int64?
     public var apps: Int?
-    /// That are wanted at the same time.
+    /// Desired tasks.
     public var tasks: Int?
     public var volumes: Int?
     // One for each `StoredKind`.

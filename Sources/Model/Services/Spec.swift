@@ -419,7 +419,7 @@ public struct PortSpec: Hashable, Codable, Sendable, CustomStringConvertible {
     public var containerPort: UInt16
     public var `protocol`: PortProtocol
     public var mode: PortMode
-    /// The only address it is published on, on nodes that have it; nil for all. On `127.0.0.1` or `::1` it is each node's own.
+    /// Publishes it only on this address, on the nodes that have it; nil for all.
     public var hostAddress: IPAddress?
 
     public init(

@@ -5,12 +5,11 @@ internal import FoundationEssentials
 /// One thing that is different between two definitions of an app.
 public struct SpecChange: Hashable, Codable, Sendable {
     public var service: String
-    /// `image`, `replicas`, `env TOKEN`, `port 80/tcp`, `volume /data`, `resources.memory_bytes`: a name of the API, but for
-    /// what there is several of.
+    /// Such as `image`, `replicas`, `env TOKEN`, `port 80/tcp`, `volume /data` or `resources.memory_bytes`.
     public var field: String
-    /// Nil where it was not there.
+    /// Nil if it is added.
     public var from: String?
-    /// Nil where it is not there any more.
+    /// Nil if it is removed.
     public var to: String?
 
     public init(service: String, field: String, from: String?, to: String?) {

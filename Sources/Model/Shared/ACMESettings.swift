@@ -4,18 +4,18 @@
 public struct ACMESettings: Hashable, Codable, Sendable {
     public static let letsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
 
-    /// Who is told when something is wrong with them.
+    /// The contact for problems with certificates.
     public var email: String?
     /// Address of its directory (RFC 8555).
     public var directory: String
-    /// PEM of the authority of the server's own certificate; nil: the system's.
+    /// PEM of the CA to trust for the server; nil for the system's.
     public var authority: String?
-    /// Has the name server show the proof of a domain: `POST …/present` and `…/cleanup` with `{"fqdn": …, "value": …}`. Nil: the proof
-    /// is shown over http, which wildcards cannot.
+    /// Publishes DNS challenges: `POST …/present` and `…/cleanup` with `{"fqdn": …, "value": …}`. Nil uses HTTP
+    /// challenges, which wildcards cannot.
     public var dnsHook: String?
-    /// Of the default namespace: `user:password` or a token for the hook.
+    /// A secret in the default namespace, with `user:password` or a token for the hook.
     public var dnsSecret: String?
-    /// Between what the hook did and the question of the authority. Default 10 s.
+    /// The wait between the hook and the CA's check. Default 10 s.
     public var dnsWaitMilliseconds: Int64?
     /// Key ID for external account binding (RFC 8555, 7.3.4).
     public var eabKeyId: String?

@@ -6,19 +6,19 @@ public struct AutoscaleRequest: Hashable, Codable, Sendable {
     public var service: String?
     public var min: Int
     public var max: Int
-    /// Of the processors a replica may use, or of one where it may use all: more replicas come above, fewer are needed below.
+    /// The target, as a share of a replica's CPU limit, or of one core without a limit.
     public var cpuPercent: Int?
-    /// The same of its memory limit.
+    /// The target, as a share of the memory limit.
     public var memoryPercent: Int?
-    /// That come by domains, for each replica.
+    /// The target for each replica, counted on its routes.
     public var requestsPerSecond: Int?
-    /// Runs every ten seconds in a container of the app. The last line of what it prints is a number, as that of jobs that wait.
+    /// Runs every ten seconds in a container of the app. Its last line is a number, such as a queue's length.
     public var command: [String]?
-    /// So much of that number is for one replica.
+    /// The command's number divided by this gives the replicas.
     public var perReplica: Int?
     /// In whose container the command runs; nil: that of the service that is scaled.
     public var commandService: String?
-    /// With a `min` of 0: it sleeps when no request came by its domains for so long, and the command said 0. Default 10 min.
+    /// With a `min` of 0: scales to zero after this long without a request, if the command prints 0. Default 10 min.
     public var idleMilliseconds: Int64?
     /// Set by the cluster on a rule that an app declares (`ServiceAutomation`).
     public var declared: Bool?

@@ -7,7 +7,7 @@ public struct ImageDetails: Hashable, Codable, Sendable {
         public var createdAt: Timestamp?
         public var createdBy: String
         public var comment: String?
-        /// As it is sent, compressed; 0 for a step that changed no file.
+        /// Compressed; 0 for a step that changed no file.
         public var sizeBytes: Int64
 
         public init(createdAt: Timestamp?, createdBy: String, comment: String?, sizeBytes: Int64) {
@@ -75,7 +75,7 @@ public struct ImageDetails: Hashable, Codable, Sendable {
 public struct PushedImage: Hashable, Codable, Sendable {
     public var name: String
     public var digest: String
-    /// That were sent: what the registry had is not.
+    /// Without the layers that the registry had.
     public var sentBytes: Int64
     public var sizeBytes: Int64
 

@@ -5,7 +5,7 @@ public struct PullProgress: Hashable, Codable, Sendable {
     public struct Layer: Hashable, Codable, Sendable {
         public var digest: String
         public var receivedBytes: Int64
-        /// As it is sent, compressed.
+        /// Compressed.
         public var sizeBytes: Int64
 
         public init(digest: String, receivedBytes: Int64 = 0, sizeBytes: Int64) {
@@ -30,6 +30,7 @@ public struct PullProgress: Hashable, Codable, Sendable {
         self.layers = layers
     }
 
+    /// For a push: the bytes sent.
     public var receivedBytes: Int64 { layers.reduce(0) { $0 + $1.receivedBytes } }
     public var sizeBytes: Int64 { layers.reduce(0) { $0 + $1.sizeBytes } }
 }

@@ -25,11 +25,11 @@ public struct RolloutView: Hashable, Codable, Sendable {
     @OrNull public var endedAt: Timestamp?
     /// Only so many replicas get the release for now: `10%` or `2`.
     public var canary: String?
-    /// Why a running one goes no further until somebody says so.
+    /// Set while it waits for a user.
     public var rest: Rest?
-    /// What a running one waits for by itself.
+    /// What is still missing.
     public var waitsFor: Reason?
-    /// The tasks of the release before run on until then, and can have the traffic back at once.
+    /// The previous release's tasks are kept until then, for an instant rollback.
     public var keptUntil: Timestamp?
 
     public enum Rest: String, Codable, Sendable, CaseIterable {

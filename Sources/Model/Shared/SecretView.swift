@@ -26,7 +26,7 @@ public struct SecretView: Hashable, Codable, Sendable {
     public var usedBy: [String]
     /// Those that are kept, newest first.
     public var versions: [Version]
-    /// In the answer to a write of what it says already: no version was made. Else nil.
+    /// True in the reply to a write of the same value, which creates no version.
     public var unchanged: Bool?
     /// Nil unless the value comes from an external store.
     public var source: SecretSourceView?

@@ -24,13 +24,13 @@ public struct ServicePlanView: Hashable, Codable, Sendable {
     public var changes: [SpecChange]
     /// Where its tasks would be, by the names of nodes.
     public var nodes: [PlacementPlanView]
-    /// So many replicas would find no node, for this reason.
+    /// The replicas that would fit on no node, with the reason.
     public var unplaced: Int
     public var reason: Reason?
     public var interruption: Interruption
     /// Why tasks are stopped first.
     public var interruptionReason: String?
-    /// Nil for a service that would go.
+    /// Nil for a service that would be removed.
     public var image: ImagePlanView?
 
     public init(name: String, action: Action, changes: [SpecChange]) {
@@ -62,6 +62,7 @@ public struct PlacementPlanView: Hashable, Codable, Sendable {
     public var starts: Int
     /// Tasks that run there and stay.
     public var stays: Int
+    /// Where the node gets the image.
     public var image: Source
 
     public init(node: String, starts: Int, stays: Int, image: Source) {
@@ -75,13 +76,13 @@ public struct PlacementPlanView: Hashable, Codable, Sendable {
 public struct ImagePlanView: Hashable, Codable, Sendable {
     /// As it was written.
     public var name: String
-    /// What the name means now; nil where nobody has it.
+    /// The digest of the name; nil if the image is not found.
     public var digest: String?
-    /// Names of nodes that have just this one.
+    /// The nodes that have this digest.
     public var nodes: [String]
     /// Nil where the registry need not be asked.
     public var isInRegistry: Bool?
-    /// Why it cannot be had.
+    /// Why it is unavailable.
     public var reason: Reason?
 
     public init(

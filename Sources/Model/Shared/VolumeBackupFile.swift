@@ -10,7 +10,7 @@ public struct VolumeProof: Hashable, Codable, Sendable {
     public var entries: Int
     public var bytes: Int64
     public var sha256: String
-    /// It is known what was written when it was made, and this is the same.
+    /// True if the content matches what the backup wrote.
     public var isCompared: Bool
     /// Why it cannot be restored; nil when it can.
     public var reason: Reason?
@@ -33,13 +33,13 @@ public struct VolumeProof: Hashable, Codable, Sendable {
 public struct VolumeBackupFile: Hashable, Codable, Sendable {
     /// When it was due.
     public var at: Timestamp
-    /// Or `s3://bucket/prefix/name`, or `restic:repository/name`.
+    /// A file, `s3://bucket/prefix/name` or `restic:repository/name`.
     public var path: String
-    /// That made it; empty when nobody knows.
+    /// The node that wrote it; empty if unknown.
     public var node: String
-    /// 0 when nobody knows.
+    /// 0 if unknown.
     public var bytes: Int64
-    /// Of what was written; nil when nobody knows.
+    /// Nil if unknown.
     public var sha256: String?
     /// The data that it is a copy of; nil if that is unknown.
     public var dataId: DataID?

@@ -11,19 +11,19 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
     public var schedule: String
     /// Whose clocks count; nil for UTC.
     public var zone: String?
-    /// So many files stay, the newest ones.
+    /// The number of backups to keep.
     public var keep: Int
-    /// See `BackupRetention`. Feature level 9.
+    /// Keeps only the newest `keep` backups; see `BackupRetention`.
     public var keepOnly: Bool?
     /// On the node of the volume, absolute; `s3://bucket/prefix`; or `restic:` and a repository, see `ResticPlace`.
     public var directory: String
     /// What opens the bucket or repository. May be left out in a request when that is known already.
     public var bucket: BucketAccess?
-    /// Of a request: a repository that is not there is made.
+    /// In a request: creates a missing repository.
     public var creates: Bool?
-    /// For a shell in a container of the app that uses the volume, before the files are read.
+    /// A shell command that runs in the app's container before the files are read.
     public var before: String?
-    /// The same, afterwards, whatever became of it.
+    /// The same, afterwards, even if the backup failed.
     public var after: String?
     /// Set by the cluster on a rule that an app declares (`ServiceAutomation`).
     public var declared: Bool?

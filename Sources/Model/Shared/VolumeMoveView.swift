@@ -28,14 +28,15 @@ public struct VolumeMoveView: Hashable, Codable, Sendable {
     public var volumes: [String]
     public var from: String
     public var to: String
+    /// The apps stop for `finishing`, and run again from `starting`.
     public var phase: Phase
     public var copiedBytes: Int64
     /// What they used when it began; nil where that could not be measured.
     public var totalBytes: Int64?
-    /// Why they stay, or go back.
+    /// Why the volumes stay or return.
     public var reason: Reason?
     public var beganAt: Timestamp
-    /// Of the phase.
+    /// When the phase began.
     public var changedAt: Timestamp
 
     public init(

@@ -23,9 +23,9 @@ public struct WeightsVolumeView: Hashable, Codable, Sendable {
     public var reason: Reason?
     /// Apps, sorted.
     public var usedBy: [String]
-    /// By an app as it is, or as it was in a release that it can go back to.
+    /// An app or a rollback needs it.
     public var isNeeded: Bool
-    /// What is there of the files; nil where its node does not say it.
+    /// Nil if its node does not report it.
     public var receivedBytes: Int64?
     public var bytesPerSecond: Int64?
     /// The last one since its node started.

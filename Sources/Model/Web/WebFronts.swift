@@ -4,7 +4,7 @@
 public struct WebFronts: Hashable, Codable, Sendable {
     private static let rangesMax = 200
 
-    /// They say it in `X-Forwarded-For` and `X-Forwarded-Proto`; from all others these are replaced.
+    /// Their `X-Forwarded-For` and `X-Forwarded-Proto` are accepted; those of others are replaced.
     public var trustedIps: [IPSubnet]?
     /// They begin every connection with the PROXY protocol.
     public var proxyProtocol: [IPSubnet]?

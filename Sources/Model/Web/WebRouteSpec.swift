@@ -18,14 +18,14 @@ public struct WebRouteSpec: Hashable, Codable, Sendable {
         case leastConnections = "least-connections"
     }
 
-    /// Of the route's namespace.
+    /// In the route's namespace.
     public var app: String
     public var service: String?
     /// Of the container. Nil: the one that the service publishes.
     public var port: UInt16?
-    /// Of the requests, against those of `shares`; nil where it gets all.
+    /// Its share of the requests, relative to `shares`; nil for all.
     public var weight: Int?
-    /// Other services that get some of them, as those of a next version do.
+    /// Other services that get part of the requests.
     public var shares: [WebShare]?
     public var https: HTTPS?
     /// Name of a secret with a certificate and its key, PEM. Nil: one is made.
@@ -34,9 +34,9 @@ public struct WebRouteSpec: Hashable, Codable, Sendable {
     public var stripPath: Bool?
     /// Requests are sent there instead, with their path: `https://www.example.com`.
     public var redirect: String?
-    /// Everybody is told to come back later.
+    /// All clients get a maintenance page.
     public var maintenance: Bool?
-    /// Until the app must have said something. Default 5 min.
+    /// How long to wait for the app's response. Default 5 min.
     public var timeoutMilliseconds: Int?
     public var bodyBytesMax: Int64?
     /// Of one client; more are refused with 429.
@@ -63,9 +63,9 @@ public struct WebRouteSpec: Hashable, Codable, Sendable {
     public var compress: Bool?
     /// The app speaks HTTP/2 without TLS, as gRPC does.
     public var http2: Bool?
-    /// The app reads who asks from the PROXY protocol.
+    /// The app gets the client's address by the PROXY protocol.
     public var proxyProtocol: Bool?
-    /// The log of requests keeps what stands behind a `?`, which may hold secrets.
+    /// The request log keeps query strings, which may hold secrets.
     public var logQueries: Bool?
     /// Whether the proxy creates and continues W3C traces. Nil: it does if the route has a sample rate or the cluster
     /// has a log target for traces.

@@ -168,6 +168,7 @@ public struct NotifyTargetChange: Hashable, Codable, Sendable {
 
 enum AlertTables {
     static let statements = """
+        -- `told` and `end_told` are 1 once the firing and the resolved notification were sent.
         CREATE TABLE IF NOT EXISTS alerts (
             id TEXT PRIMARY KEY,
             rule TEXT NOT NULL,
@@ -192,6 +193,7 @@ enum AlertTables {
             created_at INTEGER NOT NULL
         ) STRICT, WITHOUT ROWID;
 
+        -- The last position in `timeline` that each target has received.
         CREATE TABLE IF NOT EXISTS notify_jobs (
             target TEXT PRIMARY KEY,
             alerts INTEGER NOT NULL,

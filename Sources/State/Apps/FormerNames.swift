@@ -8,6 +8,7 @@ public import Model
 /// that images ask for are named after the app as it was when they were made.
 enum FormerNameTable {
     static let statements = """
+        -- `resolves` is 1 while DNS resolves the name.
         CREATE TABLE IF NOT EXISTS former_names (
             namespace TEXT NOT NULL,
             app TEXT NOT NULL,

@@ -11,6 +11,7 @@ public struct KeptFiles: Hashable, Sendable {
     public var generation: Int
 
     static let statements: String = """
+        -- The task that holds a replica's files outside volumes. Its node stores them under the task ID `origin`.
         CREATE TABLE IF NOT EXISTS task_files (
             task TEXT PRIMARY KEY,
             origin TEXT NOT NULL,

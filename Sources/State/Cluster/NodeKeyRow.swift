@@ -15,6 +15,7 @@ public struct RecordNodeKey: Hashable, Codable, Sendable {
 
 enum NodeKeyTable {
     static let statements = """
+        -- For WireGuard.
         CREATE TABLE IF NOT EXISTS node_keys (
             node TEXT PRIMARY KEY,
             public_key TEXT NOT NULL,

@@ -42,6 +42,7 @@ public struct StageFile: Hashable, Codable, Sendable {
 
 enum AppFileTables {
     static let statements = """
+        -- Secrets and configs that an app's deploys wrote, and that a rollback restores.
         CREATE TABLE IF NOT EXISTS app_files (
             namespace TEXT NOT NULL,
             app TEXT NOT NULL,

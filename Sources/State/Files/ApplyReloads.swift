@@ -46,6 +46,7 @@ extension TaskReload {
 
 enum ReloadTable {
     static let statements = """
+        -- The last request to reload a task's secrets and configs.
         CREATE TABLE IF NOT EXISTS task_reloads (
             task TEXT PRIMARY KEY,
             asked_index INTEGER NOT NULL,

@@ -3,6 +3,8 @@
 /// Jobs and schedules, and what happened and who did it.
 enum JobTables {
     static let statements = """
+        -- `state` is queued, running, completed, failed or cancelled. `waits_for` counts unfinished jobs. The tasks
+        -- belong to a hidden app that is named like `id`.
         CREATE TABLE IF NOT EXISTS jobs (
             namespace TEXT NOT NULL,
             id TEXT NOT NULL,
@@ -32,6 +34,7 @@ enum JobTables {
             WHERE ended_at IS NOT NULL;
         CREATE INDEX IF NOT EXISTS ended_jobs_by_time ON jobs (ended_at, sequence) WHERE ended_at IS NOT NULL;
 
+        -- `job` waits for the job `other`.
         CREATE TABLE IF NOT EXISTS job_waits (
             namespace TEXT NOT NULL,
             other TEXT NOT NULL,
@@ -47,6 +50,7 @@ enum JobTables {
             PRIMARY KEY (namespace, job)
         ) STRICT, WITHOUT ROWID;
 
+        -- `zone_rule` is a POSIX `TZ` rule. Missed runs older than `window_ms` are skipped.
         CREATE TABLE IF NOT EXISTS crons (
             namespace TEXT NOT NULL,
             name TEXT NOT NULL,
@@ -66,6 +70,7 @@ enum JobTables {
         ) STRICT, WITHOUT ROWID;
         CREATE INDEX IF NOT EXISTS crons_by_time ON crons (next_at) WHERE paused = 0;
 
+        -- `actor` is NULL for automatic events, and `times` counts repeats.
         CREATE TABLE IF NOT EXISTS timeline (
             log_index INTEGER NOT NULL,
             sub INTEGER NOT NULL,

@@ -25,6 +25,7 @@ extension Problem.Cause {
 
 enum ObjectEditTable {
     static let statements: String = """
+        -- The last edit of each object, for conditional writes.
         CREATE TABLE IF NOT EXISTS object_edits (
             object TEXT PRIMARY KEY,
             log_index INTEGER NOT NULL

@@ -4,11 +4,15 @@ internal import GRDB
 internal import Model
 internal import Raft
 
-/// The tables of the applied state. Users query them (`hivemind query`): docs/reference/state.md describes each column.
+/// The tables of the applied state. docs/reference/state.md shows the next paragraph, and the comment above each table.
 ///
-/// Times are milliseconds since 1970 UTC, addresses dotted text, versions commit indexes. All tables are STRICT.
+/// Times are milliseconds since 1970 UTC, booleans 1 and 0, and lists and specs mostly JSON. `app`, `service` and
+/// `volume` are names, while `node`, `task` and `job` are IDs. `version` is the log index of the last change, and
+/// `sequence` the order of creation. `sealed` columns are encrypted with the cluster key. Filter by `reason_code`,
+/// because texts change. The newest tables and columns are missing until every node is upgraded.
+///
+/// All tables are STRICT.
 /// Only a table with small rows may be WITHOUT ROWID, because SQLite reads a whole row of such a table to compare its key.
-///
 /// `ReleasedSchema` has the released tables, which never change. A new fact gets a table or a column here.
 enum Schema {
     private static let newColumns: String = SensitiveConfigs.column + WebTables.keptAccessColumn + StoredActions.columns

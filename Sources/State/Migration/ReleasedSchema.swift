@@ -17,17 +17,20 @@ enum ReleasedSchema {
             level: 5,
             // What people set for the whole cluster. What is not there is as it always was.
             statements: """
+                -- A missing setting has its default.
                 CREATE TABLE settings (
                     name TEXT PRIMARY KEY,
                     value TEXT NOT NULL
                 ) STRICT, WITHOUT ROWID;
 
+                -- `state` is starting, healthy, unhealthy or none.
                 CREATE TABLE task_health (
                     task TEXT PRIMARY KEY,
                     state TEXT NOT NULL,
                     since INTEGER NOT NULL
                 ) STRICT, WITHOUT ROWID;
 
+                -- The last five container failures of each task.
                 CREATE TABLE task_incidents (
                     task TEXT NOT NULL,
                     at INTEGER NOT NULL,
@@ -47,6 +50,7 @@ enum ReleasedSchema {
                     PARTITION BY namespace, app, service, generation ORDER BY goal = 'stop', sequence, id)
                 FROM tasks;
 
+                -- `registry` starts with `NAMESPACE//` for a namespace's login.
                 CREATE TABLE registry_logins (
                     registry TEXT PRIMARY KEY,
                     username TEXT NOT NULL,
@@ -61,6 +65,8 @@ enum ReleasedSchema {
                     PRIMARY KEY (namespace, app)
                 ) STRICT, WITHOUT ROWID;
 
+                -- `rollback_to` is the release that this one restored. After a rollback, `given_up` has the services
+                -- that it tried to deploy.
                 CREATE TABLE release_notes (
                     namespace TEXT NOT NULL,
                     app TEXT NOT NULL,
@@ -130,6 +136,8 @@ enum ReleasedSchema {
     ]
 
     private static let first = """
+        -- One row. `schema_version` is the feature level, and `previous_cluster_id` the cluster that this one was
+        -- recovered or restored from. Events are deleted up to the index `events_compacted`.
         CREATE TABLE meta (
             id INTEGER PRIMARY KEY CHECK (id = 1),
             schema_version INTEGER NOT NULL,
@@ -147,6 +155,8 @@ enum ReleasedSchema {
             down_after_ms INTEGER NOT NULL
         ) STRICT;
 
+        -- `member` is the Raft member ID, `pin` the requested role, and `version` the daemon's. `address` is for
+        -- overlay traffic. `liveness` is ready, suspect or down.
         CREATE TABLE nodes (
             id TEXT PRIMARY KEY,
             name TEXT NOT NULL UNIQUE,
@@ -168,6 +178,7 @@ enum ReleasedSchema {
             changed_index INTEGER NOT NULL
         ) STRICT, WITHOUT ROWID;
 
+        -- Their IDs are never reused. A subnet is reused only if no other is free.
         CREATE TABLE removed_nodes (
             member INTEGER PRIMARY KEY,
             id TEXT NOT NULL UNIQUE,
@@ -176,6 +187,7 @@ enum ReleasedSchema {
             removed_at INTEGER NOT NULL
         ) STRICT, WITHOUT ROWID;
 
+        -- CAs for node certificates. `phase` is coming, issuing, going or gone.
         CREATE TABLE authorities (
             id TEXT PRIMARY KEY,
             certificate TEXT NOT NULL,
@@ -184,6 +196,7 @@ enum ReleasedSchema {
             phase TEXT NOT NULL
         ) STRICT, WITHOUT ROWID;
 
+        -- The node must renew while `serial` equals `renew_serial`.
         CREATE TABLE certificates (
             node TEXT PRIMARY KEY,
             serial TEXT NOT NULL,
@@ -205,6 +218,7 @@ enum ReleasedSchema {
             version INTEGER NOT NULL
         ) STRICT, WITHOUT ROWID;
 
+        -- `hash` is SHA-256. `namespace` is NULL for all.
         CREATE TABLE api_tokens (
             id TEXT PRIMARY KEY,
             name TEXT NOT NULL,
@@ -227,6 +241,7 @@ enum ReleasedSchema {
             PRIMARY KEY (namespace, name)
         ) STRICT, WITHOUT ROWID;
 
+        -- `replicas` is the desired number. A `removed` service stays until its last task ends.
         CREATE TABLE services (
             namespace TEXT NOT NULL,
             app TEXT NOT NULL,
@@ -251,6 +266,7 @@ enum ReleasedSchema {
             PRIMARY KEY (namespace, app, service, generation)
         ) STRICT, WITHOUT ROWID;
 
+        -- The last 10 of each app, and its last good one.
         CREATE TABLE releases (
             namespace TEXT NOT NULL,
             app TEXT NOT NULL,
@@ -260,6 +276,7 @@ enum ReleasedSchema {
             PRIMARY KEY (namespace, app, release)
         ) STRICT, WITHOUT ROWID;
 
+        -- `state` is running, succeeded, failed, rolled_back or superseded.
         CREATE TABLE rollouts (
             id TEXT PRIMARY KEY,
             namespace TEXT NOT NULL,
@@ -280,6 +297,7 @@ enum ReleasedSchema {
         ) STRICT, WITHOUT ROWID;
         CREATE INDEX rollouts_by_app ON rollouts (namespace, app, sequence);
 
+        -- Ports on every node.
         CREATE TABLE published_ports (
             protocol TEXT NOT NULL,
             host_port INTEGER NOT NULL,
@@ -290,6 +308,7 @@ enum ReleasedSchema {
             PRIMARY KEY (protocol, host_port)
         ) STRICT, WITHOUT ROWID;
 
+        -- Ports of the mode `host`.
         CREATE TABLE host_ports (
             protocol TEXT NOT NULL,
             host_port INTEGER NOT NULL,
@@ -300,6 +319,8 @@ enum ReleasedSchema {
             PRIMARY KEY (protocol, host_port, namespace, app, service)
         ) STRICT, WITHOUT ROWID;
 
+        -- `goal` is run or stop. `state` is pending, preparing, starting, running, stopping, stopped or failed. A
+        -- `ready` task gets traffic. A `moving` one stops once its replacement runs.
         CREATE TABLE tasks (
             id TEXT PRIMARY KEY,
             namespace TEXT NOT NULL,
@@ -331,6 +352,7 @@ enum ReleasedSchema {
         CREATE INDEX tasks_by_node ON tasks (node, id);
         CREATE INDEX tasks_moving ON tasks (sequence, id) WHERE moving = 1;
 
+        -- `kind` is task or vip.
         CREATE TABLE addresses (
             address TEXT PRIMARY KEY,
             kind TEXT NOT NULL,
@@ -366,6 +388,7 @@ enum ReleasedSchema {
             PRIMARY KEY (namespace, name)
         ) STRICT, WITHOUT ROWID;
 
+        -- Results for idempotent retries.
         CREATE TABLE requests (
             applied_index INTEGER PRIMARY KEY,
             id TEXT NOT NULL UNIQUE,
@@ -373,6 +396,7 @@ enum ReleasedSchema {
             at INTEGER NOT NULL
         ) STRICT, WITHOUT ROWID;
 
+        -- `name` is `app/service` for a service, and the ID for a task.
         CREATE TABLE events (
             log_index INTEGER NOT NULL,
             sub INTEGER NOT NULL,

@@ -14,6 +14,7 @@ public enum TenantPolicyChange: Hashable, Codable, Sendable {
 
 enum TenantPolicyTable {
     static let statements = """
+        -- Policies that a namespace token created.
         CREATE TABLE IF NOT EXISTS tenant_policies (
             namespace TEXT NOT NULL,
             name TEXT NOT NULL,

@@ -23,6 +23,7 @@ enum EgressTables {
             PRIMARY KEY (namespace, name)
         ) STRICT, WITHOUT ROWID;
 
+        -- They deny outgoing connections by default.
         CREATE TABLE IF NOT EXISTS egress_closed_namespaces (
             namespace TEXT PRIMARY KEY,
             version INTEGER NOT NULL

@@ -41,6 +41,7 @@ enum PolicyTables {
             PRIMARY KEY (namespace, name)
         ) STRICT, WITHOUT ROWID;
 
+        -- They deny incoming connections by default.
         CREATE TABLE IF NOT EXISTS closed_namespaces (
             namespace TEXT PRIMARY KEY,
             version INTEGER NOT NULL

@@ -43,6 +43,7 @@ public struct QuotaChange: Hashable, Codable, Sendable {
 
 enum QuotaTable {
     static let statements = """
+        -- NULL is unlimited.
         CREATE TABLE IF NOT EXISTS quotas (
             namespace TEXT PRIMARY KEY,
             cpu_millis INTEGER,
@@ -60,6 +61,7 @@ enum QuotaTable {
 
 enum QuotaLimitTable {
     static let statements = """
+        -- A kind without a row has its default limit.
         CREATE TABLE IF NOT EXISTS quota_limits (
             namespace TEXT NOT NULL,
             kind TEXT NOT NULL,

@@ -72,6 +72,7 @@ public struct ChangeRecords: Hashable, Codable, Sendable {
 
 enum FeatureRecordTable {
     static let statements: String = """
+        -- Documents of features. A record is deleted with its `owner`, and counts against the limits of `namespace`.
         CREATE TABLE IF NOT EXISTS feature_records (
             kind TEXT NOT NULL,
             name TEXT NOT NULL,

@@ -3,7 +3,7 @@ public import Model
 
 /// An operator's decisions about the tasks of a service with per-replica volumes. Load balancing and rollouts follow them.
 public struct ServiceRoles: Hashable, Codable, Sendable {
-    /// By app and service.
+    /// By app and service: the primary and the readers.
     public static let records: RecordType<ObjectPart, ServiceRoles> = RecordType("service_roles", coding: .snakeCase)
 
     /// The only task that gets the service's traffic.

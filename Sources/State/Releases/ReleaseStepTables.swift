@@ -13,6 +13,7 @@ public struct QuietGeneration: Hashable, Sendable {
 /// What a release has yet to do before it is asked anything.
 enum ReleaseStepTables {
     static let statements = """
+        -- Services that wait for their `before_release` command.
         CREATE TABLE IF NOT EXISTS release_commands (
             namespace TEXT NOT NULL,
             app TEXT NOT NULL,
@@ -21,6 +22,7 @@ enum ReleaseStepTables {
             PRIMARY KEY (namespace, app, service)
         ) STRICT, WITHOUT ROWID;
 
+        -- Blue-green tasks without traffic. Only the old ones have `kept_until`.
         CREATE TABLE IF NOT EXISTS quiet_generations (
             namespace TEXT NOT NULL,
             app TEXT NOT NULL,

@@ -24,6 +24,7 @@ public struct RolloutGuideRow: Hashable, Sendable {
 
 enum RolloutGuideTable {
     static let statements = """
+        -- Canaries and pauses. `stood_at` is when the canary was found healthy.
         CREATE TABLE IF NOT EXISTS rollout_guides (
             namespace TEXT NOT NULL,
             app TEXT NOT NULL,

@@ -71,6 +71,7 @@ public struct ChangeServiceSize: Hashable, Codable, Sendable {
 
 enum ServiceSizeTable {
     static let statements: String = """
+        -- Vertical autoscaling: the resources as `deployed` and as `resized`.
         CREATE TABLE IF NOT EXISTS service_sizes (
             namespace TEXT NOT NULL,
             app TEXT NOT NULL,

@@ -6,6 +6,7 @@ public import Model
 ///
 /// The newest exits outlive their tasks, so a waiting client learns the exit code of a container that was already restarted or removed.
 public struct ContainerExit: Hashable, Codable, Sendable {
+    /// The exit code of a standalone container.
     public static let records: RecordType<ContainerID, ContainerExit> = RecordType(
         "container-exit", coding: .exact, limits: RecordLimits(keepNewest: 256))
 

@@ -8,6 +8,7 @@ internal import Model
 /// records are dropped from the largest shares only, so that no client can push out the records of another.
 enum AuditTable {
     static let statements = """
+        -- `what` is the action, or `refused`. Old records are dropped from the largest `share` first.
         CREATE TABLE IF NOT EXISTS audit_records (
             log_index INTEGER NOT NULL,
             sub INTEGER NOT NULL,

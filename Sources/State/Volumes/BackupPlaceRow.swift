@@ -58,6 +58,7 @@ public struct PutVolumeProof: Hashable, Codable, Sendable {
 
 enum BackupPlaceTables {
     static let statements = """
+        -- Backup targets, also of deleted volumes.
         CREATE TABLE IF NOT EXISTS backup_places (
             namespace TEXT NOT NULL,
             volume TEXT NOT NULL,
@@ -68,6 +69,7 @@ enum BackupPlaceTables {
             PRIMARY KEY (namespace, volume, place)
         ) STRICT, WITHOUT ROWID;
 
+        -- The last backup test.
         CREATE TABLE IF NOT EXISTS volume_proofs (
             namespace TEXT NOT NULL,
             volume TEXT NOT NULL,

@@ -39,6 +39,7 @@ public struct RenameVolume: Hashable, Codable, Sendable {
 
 enum FormerVolumeTable {
     static let statements = """
+        -- `name` is a former name of `volume`.
         CREATE TABLE IF NOT EXISTS former_volumes (
             namespace TEXT NOT NULL,
             name TEXT NOT NULL,

@@ -19,6 +19,7 @@ public struct HostPathHome: Hashable, Sendable {
     }
 
     static let statements: String = """
+        -- The nodes on which services have written to host paths. `left_index` is NULL while a task runs there.
         CREATE TABLE IF NOT EXISTS host_path_homes (
             namespace TEXT NOT NULL,
             app TEXT NOT NULL,

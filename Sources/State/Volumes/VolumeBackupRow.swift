@@ -107,6 +107,7 @@ public struct RecordVolumeBackup: Hashable, Codable, Sendable {
 
 enum VolumeBackupTable {
     static let statements = """
+        -- The first backup schedule of each volume. The others are in `further_volume_backups`.
         CREATE TABLE IF NOT EXISTS volume_backups (
             namespace TEXT NOT NULL,
             volume TEXT NOT NULL,

@@ -85,6 +85,8 @@ public struct RecordVolumeData: Hashable, Codable, Sendable {
 
 enum VolumeDataTable {
     static let statements: String = """
+        -- `fault` is missing, foreign or imported if the data is lost. A `fresh` volume started empty and was never
+        -- restored.
         CREATE TABLE IF NOT EXISTS volume_data (
             namespace TEXT NOT NULL,
             volume TEXT NOT NULL,

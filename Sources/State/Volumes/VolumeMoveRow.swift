@@ -88,6 +88,7 @@ enum VolumeTables {
 
 enum VolumeMoveTable {
     static let statements = """
+        -- The last move of each volume.
         CREATE TABLE IF NOT EXISTS volume_moves (
             namespace TEXT NOT NULL,
             volume TEXT NOT NULL,

@@ -86,6 +86,7 @@ enum VolumeRestoreTables {
             PRIMARY KEY (namespace, volume, node)
         ) STRICT, WITHOUT ROWID;
 
+        -- `volume` is an old copy of `origin`.
         CREATE TABLE IF NOT EXISTS old_volume_copies (
             namespace TEXT NOT NULL,
             volume TEXT NOT NULL,

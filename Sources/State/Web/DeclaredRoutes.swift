@@ -5,6 +5,7 @@ public import Model
 /// The routes that belong to an app's release. A pending one has yet to be created, changed or removed.
 enum DeclaredRouteTable {
     static let statements: String = """
+        -- Routes of a release. They are `pending` until its rollout applies them.
         CREATE TABLE IF NOT EXISTS declared_routes (
             namespace TEXT NOT NULL,
             app TEXT NOT NULL,

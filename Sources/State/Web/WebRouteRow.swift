@@ -166,6 +166,7 @@ public struct SetWebFronts: Hashable, Codable, Sendable {
 
 enum WebTables {
     static let statements = """
+        -- Required headers follow a `#` in `path`. `kept_access` was inherited from a deleted route.
         CREATE TABLE IF NOT EXISTS web_routes (
             domain TEXT NOT NULL,
             path TEXT NOT NULL,
@@ -177,6 +178,7 @@ enum WebTables {
             PRIMARY KEY (domain, path)
         ) STRICT, WITHOUT ROWID;
 
+        -- `name` is a domain, `authority`, `account` or a secret. `open` is the unencrypted part.
         CREATE TABLE IF NOT EXISTS web_certificates (
             name TEXT PRIMARY KEY,
             source TEXT NOT NULL,

@@ -61,6 +61,7 @@ public struct WeightsVolumeRow: Hashable, Sendable {
 
 enum WeightsTables {
     static let statements = """
+        -- Installed models. `model` is the name on the hub.
         CREATE TABLE IF NOT EXISTS weights (
             namespace TEXT NOT NULL,
             name TEXT NOT NULL,

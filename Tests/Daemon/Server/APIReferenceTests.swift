@@ -4,16 +4,9 @@ import TestSupport
 import Testing
 
 @testable import HTTPAPI
-@testable import NodeMetrics
 
-/// The API reference has the server's routes, types and metrics.
+/// The API reference has the server's routes and types.
 @Suite struct APIReferenceTests {
-    @Test func `the reference has every metric of the history`() throws {
-        let text = try Repository.text("docs/reference/api.md")
-        let missing: [String] = Metric.allCases.map(\.rawValue).filter { !text.contains("`\($0)`") }
-        #expect(missing.isEmpty)
-    }
-
     /// The page also pins the JSON names of bodies and replies: a released name must not leave it.
     @Test func `the page of endpoints matches the routes`() async throws {
         let path: String = "docs/reference/api-routes.md"

@@ -10,8 +10,8 @@ struct APIRoutesPage {
     private static let head: String = """
         # HTTP API endpoints
 
-        This page is generated from the code. The [HTTP API reference](api.md) describes authentication, errors, streams
-        and the behaviour of endpoints.
+        This page is generated from the code. The [HTTP API reference](api.md) describes authentication, errors and
+        streams. [Notes on endpoints and fields](api-fields.md) explains their behaviour.
 
         - *Role* is the lowest role that may call the endpoint. Some need a further
           [permission](../explanation/security.md#roles).

@@ -89,7 +89,7 @@ extension BlackBox {
                     let text = try await daemon.api("GET", "/metrics").body
                     return text.contains(#"hivemind_port_connections_total{node="names","#) ? text : nil
                 }
-                let reference = try Repository.text("docs/reference/api.md")
+                let reference = try Repository.text("docs/reference/metrics.md")
                 for line in metrics.split(separator: "\n") where line.hasPrefix("# TYPE ") {
                     let name = line.split(separator: " ")[2]
                     let isNamed: Bool = reference.contains("`\(name)`")

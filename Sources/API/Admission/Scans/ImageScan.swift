@@ -21,6 +21,7 @@ package struct ImageScan: Hashable, Codable, Sendable {
     package var digest: String?
     /// The namespace that owns the image; nil for the cluster.
     package var owner: String?
+    /// Only `clean` means that it has no known vulnerabilities.
     package var status: Status
     /// Such as `app shop/web`.
     package var usedBy: [String] = []

@@ -8,9 +8,9 @@ public struct AppFile: Hashable, Codable, Sendable {
 
     public var kind: FileKind
     public var name: String
-    /// Base64.
+    /// Base64. Without it and `staged`, the stored content stays.
     public var data: SecretBytes?
-    /// The id from `POST /v1/apps/{name}/files`, for content that does not fit into the request.
+    /// The ID from `POST /v1/apps/{name}/files`. Stage files if they exceed 1 MiB in total.
     public var staged: UInt64?
     /// The app does not own it: it is written only if it is missing, and a rollback leaves it alone.
     public var shared: Bool?

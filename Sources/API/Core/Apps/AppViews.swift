@@ -32,6 +32,7 @@ public struct AppView: Hashable, Codable, Sendable {
     public var release: Int
     /// Of the app's first service.
     public var image: String
+    /// A stopped app is `completed` with `stopped`. One that is scaled to zero is `running` with `asleep`.
     public var status: Status
     public var reason: Reason?
     public var replicas: ReplicaCounts
@@ -41,9 +42,9 @@ public struct AppView: Hashable, Codable, Sendable {
     public var rollout: RolloutView?
     public var createdAt: Timestamp
     public var updatedAt: Timestamp
-    /// What keeps clients from its published ports on the node that answers; left out when nothing is known to.
+    /// Why clients cannot reach its published ports on the responding node.
     public var warnings: [Reason]?
-    /// What it was called before; left out where it never was. Lists do not say it.
+    /// Not in lists.
     public var formerNames: [String]?
     /// The public IPv4 address of the node that answers, for the URLs of published ports. Lists leave it out.
     public var publicAddress: String?
@@ -196,12 +197,12 @@ public struct ServiceView: Hashable, Codable, Sendable {
     public var replicas: ReplicaCounts
     public var vip: IPv4Address?
     public var endpointMode: EndpointMode
-    /// Addresses in service now.
+    /// The addresses that get traffic.
     public var endpoints: [IPv4Address]
     public var ports: [PortView]
     public var reason: Reason?
     public var spec: ServiceSpec
-    /// None of it are wanted while the rest of its app runs; nil otherwise.
+    /// True if it is stopped while the rest of its app runs.
     public var stopped: Bool?
 
     public init(
@@ -327,7 +328,7 @@ public struct TaskListView: Hashable, Codable, Sendable {
     }
 
     public var items: [TaskView]
-    /// Nil when there are none.
+    /// The replicas that fit on no node.
     public var unplaced: [Unplaced]?
     public var index: UInt64
 
@@ -344,7 +345,8 @@ public struct TaskView: Hashable, Codable, Sendable {
     public var namespace: String
     public var service: String
     public var node: String
-    /// A `TaskState`; `restarting` while a running task has no container, `unknown` while its node does not answer.
+    /// A `TaskState`, `pausing` or `paused`; `restarting` while a running task has no container, `unknown` while its
+    /// node does not answer.
     public var state: String
     public var ready: Bool
     @OrNull public var address: IPv4Address?
@@ -357,12 +359,12 @@ public struct TaskView: Hashable, Codable, Sendable {
     public var release: Int
     @OrNull public var startedAt: Timestamp?
     public var createdAt: Timestamp
-    /// 1, 2, 3…: which one of its service it is. Nil in old records.
+    /// Its number in the service, from 1. Nil in old records.
     public var replica: Int?
     public var health: TaskHealth?
-    /// What went wrong with it before, newest first, at most five; left out when nothing did.
+    /// Its last five failures, newest first.
     public var incidents: [TaskIncident]?
-    /// Devices of its node that it has for itself, as `nvidia.com/gpu=0`; left out when there are none.
+    /// The devices that it holds, such as `nvidia.com/gpu=0`.
     public var devices: [String]?
     /// The names of the containers of a pod, the main one first; left out when there is only one.
     public var containers: [String]?

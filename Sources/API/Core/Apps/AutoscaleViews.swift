@@ -11,16 +11,16 @@ public struct AutoscaleView: Hashable, Codable, Sendable {
     public var cpuPercent: Int?
     public var memoryPercent: Int?
     public var requestsPerSecond: Int?
-    /// What it prints is followed, so much of it for each replica.
+    /// Its number, divided by `perReplica`, gives the replicas.
     public var command: [String]?
     public var perReplica: Int?
-    /// In whose container it runs, where that is another one.
+    /// The service that runs it, if that is another one.
     public var commandService: String?
     /// With a `min` of 0: after so long without a request it sleeps.
     public var idleMilliseconds: Int64?
-    /// Now.
+    /// The current number.
     public var replicas: Int
-    /// Why it cannot come to as many as it may have, or what it is to follow is not known; nil when all is well.
+    /// Why `max` is out of reach, or why the command gives no value.
     public var reason: Reason?
 
     public init(

@@ -7,9 +7,9 @@ public import Model
 public struct ComposeCheckRequest: Hashable, Codable, Sendable {
     /// The file, YAML: at most 1 MiB.
     public var text: String
-    /// Of the app; nil: the file says it.
+    /// The app's name; nil takes it from the file.
     public var name: String?
-    /// What an `.env` beside it would say: at most 1 MiB.
+    /// The content of its `.env`: at most 1 MiB.
     public var variables: String?
 
     public init(text: String, name: String? = nil, variables: String? = nil) {
@@ -74,7 +74,7 @@ public struct ComposeCheckView: Hashable, Codable, Sendable {
     /// For `PUT /v1/apps/{name}`; empty when something is refused.
     public var services: [ServiceSpec]
     public var files: [GivenFile]
-    /// Services that only a profile turns on: what runs of them already is to stay.
+    /// The services that only a profile enables. Keep them in a deploy.
     public var leftOut: [String]
     /// For `PUT /v1/apps/{name}`.
     public var volumes: VolumeClaims?

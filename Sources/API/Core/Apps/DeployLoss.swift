@@ -17,6 +17,7 @@ public struct DeployLoss: Hashable, Codable, Sendable {
         }
     }
 
+    /// A `volume` is only unmounted, and a `setting` returns to its default.
     public var kind: Kind
     public var service: String
     /// The mount's path, the schedule's name, the route's address and so on.

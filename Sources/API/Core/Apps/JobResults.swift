@@ -8,11 +8,11 @@ public struct JobResults: Hashable, Codable, Sendable {
     public struct Copy: Hashable, Codable, Sendable {
         /// From 1 on, as in `HIVEMIND_REPLICA`.
         public var copy: Int
-        /// Its last try: what an earlier one said does not count.
+        /// Its last attempt.
         public var task: String
         /// Nil until it has ended.
         public var exitCode: Int?
-        /// Of its last such line; nil without one.
+        /// From its last result line.
         public var result: String?
         /// The line was longer than `bytesMax`.
         public var truncated: Bool
@@ -32,7 +32,7 @@ public struct JobResults: Hashable, Codable, Sendable {
     /// Its id.
     public var job: String
     public var state: JobState
-    /// That it has in all.
+    /// The total number.
     public var copies: Int
     /// Those that have begun, by their numbers.
     public var items: [Copy]

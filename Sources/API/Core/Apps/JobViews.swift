@@ -47,11 +47,11 @@ public struct JobView: Hashable, Codable, Sendable {
     public var name: String
     public var namespace: String
     public var state: JobState
-    /// Per cent, as its output says with `::progress 42 words`; 100 when it has completed, nil when nothing is known.
+    /// A percentage, from output such as `::progress 42 words`; 100 when it has completed, nil if unknown.
     @OrNull public var progress: Int?
     /// The words.
     @OrNull public var progressText: String?
-    /// Of the copy that decided.
+    /// That of the copy that determined the outcome.
     @OrNull public var exitCode: Int?
     @OrNull public var reason: Reason?
     /// The schedule that made it.
@@ -95,7 +95,7 @@ public struct CronRequest: Hashable, Codable, Sendable {
     public var zone: String?
     /// Nil for `skip`.
     public var overlap: JobOverlap?
-    /// A time that passed longer ago, while the cluster was down, is left out; nil for none too long.
+    /// Missed runs older than this are skipped; nil for no limit.
     public var windowMilliseconds: Int64?
     public var spec: JobSpec
 
@@ -123,7 +123,7 @@ public struct CronView: Hashable, Codable, Sendable {
     @OrNull public var nextAt: Timestamp?
     /// When its last job was due, or was started by hand.
     @OrNull public var lastAt: Timestamp?
-    /// The job that made.
+    /// The job of that run.
     @OrNull public var lastJob: String?
     @OrNull public var lastState: JobState?
     public var createdAt: Timestamp

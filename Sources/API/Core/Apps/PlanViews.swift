@@ -5,13 +5,13 @@ public import Model
 
 /// `POST /v1/apps/{name}/plan`
 public struct AppPlanView: Hashable, Codable, Sendable {
-    /// For `PUT /v1/apps/{name}?plan=ID`: what was asked for, and what this was decided from.
+    /// For `PUT /v1/apps/{name}?plan=ID`. It covers the request and the state.
     public var id: String
     public var name: String
     public var namespace: String
-    /// Of the app that is there; nil where there is none.
+    /// That of the existing app.
     public var version: UInt64?
-    /// Sorted by name, those that would go among them.
+    /// Sorted by name, including those to be removed.
     public var services: [ServicePlanView]
     /// What the deploy would warn of.
     public var warnings: [Reason]?

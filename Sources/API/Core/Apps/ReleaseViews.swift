@@ -5,21 +5,21 @@ public import Model
 public struct ReleaseView: Hashable, Codable, Sendable {
     /// 1, 2, 3… per app.
     public var release: Int
-    /// The newest one: what the app is now, or has just gone back from.
+    /// True for the newest release, even if it was rolled back.
     public var current: Bool
     /// Of the service named like the app, else of its first.
     public var image: String
-    /// Against the release before, for people, without values of the environment; nil when that one is no longer kept.
+    /// A summary without environment values; nil if the previous release is no longer kept.
     public var changes: [String]?
-    /// The release it brought again.
+    /// The release that it restored.
     public var rollbackTo: Int?
     /// How its rollout ended, or that it has not; nil when that is no longer known.
     public var state: RolloutView.State?
     /// Why it failed.
     public var reason: Reason?
-    /// The last log lines of the task that made it fail, while that log is kept.
+    /// For the last three failed releases: the last log lines of the task that failed, while that log is kept.
     public var log: [String]?
-    /// While it comes in: only so many replicas get it for now, and why it goes no further.
+    /// During its rollout: how many replicas get it for now.
     public var canary: String?
     public var rest: RolloutView.Rest?
     /// Who asked for it, as in the audit; nil when that is not known.
@@ -34,7 +34,7 @@ public struct ReleaseView: Hashable, Codable, Sendable {
     public var mainImage: String?
     public var createdAt: Timestamp
     public var endedAt: Timestamp?
-    /// As they were deployed; left out unless asked for with `?specs=true`, as they hold the environment.
+    /// Only with `?specs=true`, because they contain the environment.
     public var services: [ServiceSpec]?
 
     public init(
@@ -57,7 +57,7 @@ public struct ReleaseView: Hashable, Codable, Sendable {
 
 /// `POST /v1/apps/{name}/rollback`
 public struct RollbackRequest: Hashable, Codable, Sendable {
-    /// Number of a release; nil for the one before the present one that worked.
+    /// A release number; nil for the last successful release that differs from the current one.
     public var to: Int?
 
     public init(to: Int?) { self.to = to }

@@ -4,26 +4,28 @@ public import Model
 /// `PUT /v1/apps/{name}`
 public struct PutAppRequest: Hashable, Codable, Sendable {
     public var services: [ServiceSpec]
-    /// For a plan: what is made before the deploy. `config/NAME` and `secret/NAME` with the mark of their new content, `image/NAME`
-    /// that is built; other keys only count for the plan's id.
+    /// For a plan: objects that you create first. `config/NAME` and `secret/NAME` have the mark of their new content,
+    /// and `route/ADDRESS` the route as JSON. `image/NAME` is built. Other keys only count for the plan's ID.
     public var given: [String: String]?
-    /// `10%` or `2`: only so many replicas get the release until somebody promotes it.
+    /// `10%` or `2`: only so many replicas get the release until it is promoted.
     public var canary: String?
-    /// By service; `always` for those that are not named.
+    /// By service: `always` (the default), `missing` (only if no node has the image) or `never`.
     public var pull: [String: PullPolicy]?
-    /// Secrets and configs that are written with the release, or not at all. A rollback restores them.
+    /// Secrets and configs that are written with the release, or not at all. A rollback restores them. Other apps that
+    /// use them get a release too.
     public var files: [AppFile]?
     /// Other apps that use `files` and get no release for them, because the client deploys them next.
     public var skipApps: [String]?
     /// For a plan: reject what the deploy rejects, also a missing image and a blue-green release with too little capacity.
     public var strict: Bool?
-    /// Set for a Compose project.
+    /// The volume names that a Compose project claims.
     public var volumes: VolumeClaims?
     /// Domains to route to the app's main service, in addition to its routes. A route that exists stays as it is.
     public var domains: [String]?
     /// Deployed services that stay as they are, although `services` lacks them; `*` stands for all.
     public var keep: [String]?
-    /// Changes to single fields of deployed services. All other fields and services stay as they are.
+    /// Changes to single fields of deployed services. All other fields and services stay as they are, so concurrent
+    /// patches all take effect.
     public var patches: [ServicePatch]?
     /// Services whose tasks are replaced even if nothing has changed.
     public var recreate: [String]?
@@ -104,7 +106,7 @@ public struct PutConfigRequest: Hashable, Codable, Sendable {
 
 /// `POST /v1/cluster/transfer-leader`
 public struct TransferLeaderRequest: Hashable, Codable, Sendable {
-    /// Name or id of the member that is to lead; nil for the voter that is furthest.
+    /// A name or ID; nil for the most up-to-date voter.
     public var to: String?
 
     public init(to: String?) { self.to = to }

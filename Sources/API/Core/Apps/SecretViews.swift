@@ -12,7 +12,7 @@ public struct PutSecretRequest: Hashable, Codable, Sendable {
     }
 
     public var data: Secret
-    /// What `data` is; nil for text.
+    /// `base64` for binary data, or `passwords` to store up to 200 lines of `NAME:PASSWORD` as hashes. Nil for text.
     public var encoding: Encoding?
 
     public init(data: Secret, encoding: Encoding? = nil) {

@@ -98,7 +98,7 @@ public struct SessionView: Hashable, Codable, Sendable {
     public var id: String
     /// Nil for the files of a volume.
     public var task: TaskID?
-    /// Name of the node it leads to.
+    /// The name of the target node.
     public var node: String
 
     public init(id: String, task: TaskID?, node: String) {

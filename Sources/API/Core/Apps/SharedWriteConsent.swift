@@ -11,6 +11,6 @@ public enum SharedWriteConsent {
 }
 
 extension Problem.Cause {
-    /// The change would start a second server on the files of a database. `SharedWriteConsent.header` allows it.
+    /// The change would start a second server on a database's files. `Hivemind-Confirm: shared-writes` allows it.
     public static let sharedWrites: Problem.Cause = Problem.Cause(rawValue: "shared_writes")
 }

@@ -26,13 +26,13 @@ public struct StatusView: Hashable, Codable, Sendable {
     public var uptimeSeconds: Int
     /// Nil where the node keeps no log of its own.
     @OrNull public var log: LogStatusView?
-    /// How long writing to the log's disk takes; nil when nothing was written yet.
+    /// The log's disk latency over the last minute; nil without writes.
     @OrNull public var fsync: LatencyView?
     /// The newest one of this node.
     @OrNull public var snapshot: SnapshotView?
-    /// What a person should look at: no leader, no space, runtime down, a port that could not be published.
+    /// Problems that need attention, such as a missing leader or a full disk.
     public var conditions: [String]
-    /// Those of them that keep traffic of containers from its way, with what helps; left out when there are none.
+    /// The conditions that block container traffic, with their fixes.
     public var obstacles: [Reason]?
     /// True when the cluster has removed this node; otherwise left out.
     public var removed: Bool?
@@ -103,14 +103,13 @@ public struct MemberView: Hashable, Codable, Sendable {
     public var address: String
     /// voter or standby.
     public var role: String
-    /// Durable there and equal to the leader's log, up to and including this index.
+    /// Its log is durable and equal to the leader's up to this index. Nil without a leader, like `lag`.
     @OrNull public var matchIndex: UInt64?
-    /// Since the leader last heard of it; 0 for the leader itself.
+    /// The time since the leader heard from it; 0 for the leader.
     @OrNull public var lastContactMs: Int?
     /// Entries it lacks.
     @OrNull public var lag: UInt64?
-    /// Why the node that answers and this member do not talk, when one of them does not take the other; absent when they do,
-    /// and while the member only does not answer.
+    /// Why this member and the responding node reject each other's connections.
     public var refusal: String?
 
     public init(
@@ -139,13 +138,13 @@ public struct ClusterView: Hashable, Codable, Sendable {
     public var members: [MemberView]
     /// Machines, members included.
     public var nodes: Int
-    /// A node that says nothing for so long is down, for example `5s`. Nil from a daemon that does not say so.
+    /// How long a node may be unreachable before it is down, such as `5s`.
     @OrNull public var downAfter: String?
     /// The feature level that all nodes support.
     @OrNull public var featureLevel: Int?
-    /// Of the programs, by name of the node; absent while all are of one version.
+    /// By node name; absent while all are equal.
     public var versions: [String: String]?
-    /// UDP, at which nodes take what containers of others say.
+    /// The UDP port for container traffic between nodes.
     @OrNull public var overlayPort: Int?
     /// The encryption of container traffic between nodes: `wireguard` or `none`.
     public var encryption: String?
@@ -189,7 +188,7 @@ public struct ClusterView: Hashable, Codable, Sendable {
 public struct ClusterPatch: Hashable, Codable, Sendable {
     /// True starts to turn on encryption; `ClusterView.encryptionStage` shows the progress. It cannot be turned off.
     public var encrypt: Bool?
-    /// For example `10s`.
+    /// From `3s` to `1h`.
     public var downAfter: String?
     /// UDP.
     public var overlayPort: Int?

@@ -162,7 +162,7 @@ public struct JoinTokenRequest: Hashable, Codable, Sendable {
 
 public struct JoinTokenView: Hashable, Codable, Sendable {
     public var id: String
-    /// Only in the answer to its creation: nobody can show it again.
+    /// Only in the reply to its creation.
     public var token: String?
     /// auto, voter or observer.
     public var role: String

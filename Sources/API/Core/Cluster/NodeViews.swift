@@ -36,11 +36,11 @@ public struct NodeView: Hashable, Codable, Sendable {
     /// `linux/amd64` or `linux/arm64`; left out until the node has said it.
     public var platform: String?
     public var runtime: RuntimeInfo?
-    /// What keeps traffic of its containers from its way, or its GPUs from them; left out when nothing is known to.
+    /// What blocks its containers' traffic or GPUs.
     public var obstacles: [Reason]?
     /// Those that can be reserved, and those that tasks have and that are gone; left out when there are none.
     public var devices: [DeviceView]?
-    /// How what its containers say to those of other nodes is encrypted; left out where it is not.
+    /// Absent if container traffic is not encrypted.
     public var encryption: NodeEncryptionView?
 
     public init(
@@ -74,7 +74,7 @@ public struct NodeEncryptionView: Hashable, Codable, Sendable {
     public var publicKey: String
     /// UDP.
     public var port: Int
-    /// When the node that answers and this one last agreed on keys; nil when they have not, or are the same. Only of one node.
+    /// The last one with the responding node. Not in lists.
     public var lastHandshake: Timestamp?
 
     public init(publicKey: String, port: Int, lastHandshake: Timestamp? = nil) {
@@ -92,9 +92,9 @@ public struct DeviceView: Hashable, Codable, Sendable {
     public var aliases: [String]?
     public var model: String?
     public var memoryBytes: Int64?
-    /// That has it; nil while it is free.
+    /// The task that holds it.
     public var task: TaskID?
-    /// The node does not have it any more, while a task still does; nil otherwise.
+    /// True if it has disappeared while a task holds it.
     public var gone: Bool?
 
     public init(

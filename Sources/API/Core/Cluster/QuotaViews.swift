@@ -16,7 +16,7 @@ public struct QuotaView: Hashable, Codable, Sendable {
         public var app: String
         public var service: String
         public var tasks: Int
-        /// Of all its tasks; nil when they do not say how much they need.
+        /// For all its tasks; nil without a reservation or limit.
         public var cpuMillis: Int?
         public var memoryBytes: Int64?
     }
@@ -34,7 +34,7 @@ public struct QuotaView: Hashable, Codable, Sendable {
     /// Nil for a namespace without a quota.
     public var limits: NamespaceQuota?
     public var used: Used
-    /// What has it, by app and service; only for one namespace.
+    /// The usage by app and service. Not in lists.
     public var services: [Service]?
     public var stored: [Stored]?
 

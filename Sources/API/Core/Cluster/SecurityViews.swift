@@ -5,9 +5,9 @@ public import Model
 
 /// `GET /v1/security/certificates`.
 public struct CertificatesView: Hashable, Codable, Sendable {
-    /// The one that issues first.
+    /// The issuing CA comes first.
     public var authorities: [AuthorityStateView]
-    /// Nil unless an authority takes the place of another.
+    /// Present until the old CA of a rotation is retired.
     public var exchange: AuthorityExchangeView?
     /// By the nodes' names.
     public var items: [CertificateView]
@@ -26,7 +26,7 @@ public struct CertificatesView: Hashable, Codable, Sendable {
 public struct AuthorityStateView: Hashable, Codable, Sendable {
     /// SHA-256 of its public key, hexadecimal.
     public var id: String
-    /// coming (believed), issuing or going (believed still).
+    /// coming (trusted), issuing or going (still trusted).
     public var phase: String
     public var createdAt: Timestamp
 
@@ -38,7 +38,7 @@ public struct AuthorityStateView: Hashable, Codable, Sendable {
 }
 
 public struct AuthorityExchangeView: Hashable, Codable, Sendable {
-    /// spreading (every node is to believe the new one) or renewing (every node is to get a certificate of it).
+    /// spreading (nodes learn to trust the new CA) or renewing (nodes get its certificates).
     public var step: String
     /// Names of nodes.
     public var waitingFor: [String]
@@ -54,19 +54,19 @@ public struct CertificateView: Hashable, Codable, Sendable {
     public var node: String
     /// Of the node: ready, suspect, down or drained.
     public var state: String
-    /// The name that stands in it.
+    /// The name in the certificate.
     public var subject: String?
     /// Hexadecimal.
     public var serial: String?
-    /// Id of the authority that signed it.
+    /// The ID of the CA that signed it.
     public var authority: String?
     public var notBefore: Timestamp?
     public var notAfter: Timestamp?
     /// Whole days until its end; negative once it has expired.
     public var daysLeft: Int?
-    /// When the node renews it by itself.
+    /// When the node renews it automatically.
     public var renewsAt: Timestamp?
-    /// It is to be exchanged now.
+    /// A renewal is due now.
     public var isRenewing: Bool?
 
     public init(node: String, state: String) {

@@ -5,7 +5,7 @@ public import Model
 
 /// `POST /v1/tokens`.
 public struct APITokenRequest: Hashable, Codable, Sendable {
-    /// For people: whose it is. Nil: without a name.
+    /// A label, such as its holder.
     public var name: String?
     /// viewer, operator or admin; nil is viewer.
     public var role: String?
@@ -13,7 +13,7 @@ public struct APITokenRequest: Hashable, Codable, Sendable {
     public var namespace: String?
     /// For example `30d`; nil is 90 days.
     public var ttl: String?
-    /// Rights it is not to have: exec, secret, forward.
+    /// Permissions to remove: exec, secret, forward.
     public var without: [String]?
     /// How often the holder must renew the token's secret, for example `30d`. Nil: never.
     public var rotate: String?
@@ -37,13 +37,13 @@ public struct APITokenView: Hashable, Codable, Sendable {
     public var role: String
     /// Nil: all.
     public var namespace: String?
-    /// Rights it does not have; nil where it has all of its role.
+    /// The permissions of its role that it lacks.
     public var without: [APIRight]?
     public var createdAt: Timestamp
     public var expiresAt: Timestamp
     /// Only in the reply to its creation or rotation: it cannot be shown again.
     public var token: String?
-    /// `host:port` at which it can be used, and the digest of the authority found there; only at its creation.
+    /// `host:port` of the API. Only at its creation, like the CA's digest.
     public var addresses: [String]?
     public var authorityDigest: String?
     /// How often the holder must renew the secret, and when that is next due.
@@ -73,7 +73,7 @@ public struct APITokenView: Hashable, Codable, Sendable {
 
 /// `POST /v1/tokens/{id}/rotate`.
 public struct TokenRotateRequest: Hashable, Codable, Sendable {
-    /// How long the previous secret keeps working, for example `0s`. Nil is one hour.
+    /// How long the previous secret keeps working, up to `30d`. Nil is one hour.
     public var grace: String?
 
     public init(grace: String? = nil) { self.grace = grace }
@@ -106,7 +106,7 @@ public struct IdentityView: Hashable, Codable, Sendable {
     public var role: String
     /// Nil: all.
     public var namespace: String?
-    /// Rights that the token does not have; nil where it has all of its role.
+    /// The permissions of its role that the token lacks.
     public var without: [APIRight]?
     public var expiresAt: Timestamp?
     /// The node that answers.
@@ -133,7 +133,7 @@ public struct IdentityView: Hashable, Codable, Sendable {
 /// `GET /v1/can-i`.
 public struct PermissionView: Hashable, Codable, Sendable {
     public var allowed: Bool
-    /// What would be needed, when it is not.
+    /// What the caller lacks.
     public var reason: String?
     public var hint: String?
 

@@ -9,6 +9,7 @@ public enum AlertAPI {
     public static let listRules = Endpoint<NoBody, ItemList<AlertRuleView>>(
         .get, "/v1/alert-rules", access: .read(.status), group: .events, summary: "List alert rules")
     // A rule applies to all namespaces.
+    /// Disabling a rule ends its alerts without a notification.
     public static let putRule = Endpoint<AlertRuleRequest, AlertRuleView>(
         .put, "/v1/alert-rules/{name}", access: .write(.security), group: .events,
         summary: "Enable or disable an alert rule")

@@ -7,9 +7,12 @@ public enum AppAPI {
         .get, "/v1/apps", access: .read(.app), group: .apps, summary: "List apps")
     public static let get = Endpoint<NoBody, AppView>(
         .get, "/v1/apps/{name}", access: .read(.app), group: .apps, summary: "Show an app")
+    /// Replaces the whole app: send all specs. A spec without `image_digest` resolves its tag again, and a file without
+    /// `version` gets the newest. `exact_size` replaces an automatic size. An outdated `plan` gets 412.
     public static let put = Endpoint<PutAppRequest, AppView>(
         .put, "/v1/apps/{name}", access: .write(.app), group: .apps,
         summary: "Create an app or deploy a new release", query: ["plan", "exact_size"], statuses: [200, 202])
+    /// Takes the request of a deploy. Show the `message` of each loss to the user.
     public static let plan = Endpoint<PutAppRequest, AppPlanView>(
         .post, "/v1/apps/{name}/plan", access: .write(.app), group: .apps,
         summary: "Show the plan of a deploy without applying it", query: ["plan", "exact_size"])
@@ -49,6 +52,7 @@ public enum AppAPI {
     public static let releases = Endpoint<NoBody, ItemList<ReleaseView>>(
         .get, "/v1/apps/{name}/releases", access: .read(.app), group: .apps, summary: "List the releases of an app",
         query: ["specs"])
+    /// Gets 404 if the release is no longer kept, and 409 if none fits or another app has its port.
     public static let rollback = Endpoint<RollbackRequest, AppView>(
         .post, "/v1/apps/{name}/rollback", access: .write(.app), group: .apps,
         summary: "Roll back to an earlier release",

@@ -10,6 +10,7 @@ public enum ClusterAPI {
         .post, "/v1/cluster/init", access: .write(.membership), group: .cluster,
         summary: "Initialize a cluster that other nodes can join",
         isBodyOptional: true)
+    /// Takes effect shortly after the reply, as do a leave and a change of address.
     public static let join = Endpoint<ClusterJoinRequest, ClusterJoinView>(
         .post, "/v1/cluster/join", access: .write(.membership), group: .cluster, summary: "Join a cluster")
     public static let checkJoin = Endpoint<ClusterJoinRequest, ClusterJoinCheckView>(

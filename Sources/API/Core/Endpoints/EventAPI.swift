@@ -2,6 +2,8 @@
 
 /// The endpoints for the event stream, the timeline and the audit log.
 public enum EventAPI {
+    /// `overview=true` adds the frames `overview.*` for the web UI. They have no `id`, and each replaces the last of
+    /// its name.
     public static let stream = Endpoint<NoBody, RawBody>(
         .get, "/v1/events", access: .read(.event), group: .events, summary: "Stream events",
         query: ["after", "kind", "namespace", "overview"], replyType: "text/event-stream")

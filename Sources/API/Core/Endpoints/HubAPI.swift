@@ -3,6 +3,7 @@
 /// The endpoints for model hubs.
 public enum HubAPI {
     // The node makes the request, and it can reach more hosts than the caller.
+    /// The query `task:NAME` lists the models of a task.
     public static let search = Endpoint<HubSearchRequest, HubSearchView>(
         .post, "/v1/hub/search", access: .write(.volume), group: .data, summary: "Search for models on a hub")
     public static let model = Endpoint<HubModelRequest, HubModelView>(

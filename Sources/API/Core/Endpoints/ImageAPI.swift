@@ -3,6 +3,8 @@ public import Model
 
 /// The endpoints for images.
 public enum ImageAPI {
+    /// Here and for other images and logins, `owner` is a namespace, or `*` for the cluster. A lookup without it tries
+    /// the request's namespace, then the cluster. An import belongs to the token's namespace, or else to the cluster.
     public static let list = Endpoint<NoBody, ItemList<ImageSummary>>(
         .get, "/v1/images", access: .read(.image), group: .images, summary: "List the images on this node",
         query: ["owner", "all"]
@@ -12,6 +14,9 @@ public enum ImageAPI {
         query: ["all"])
     public static let pull = Endpoint<PullImageRequest, ImageSummary>(
         .post, "/v1/images/pull", access: .write(.image), group: .images, summary: "Pull an image", query: ["owner"])
+    /// Takes an OCI or Docker archive (plain, gzip or zstd). It may omit layers that `GET /v1/images/blobs` reports, if
+    /// `hivemind-left-out.json` lists them as `[{path, mediaType, digest, size}]`. It gets 422 if the node no longer
+    /// has such a layer.
     public static let importArchive = Endpoint<RawBody, ItemList<ImageSummary>>(
         .post, "/v1/images/import", access: .write(.image), group: .images, summary: "Import images from an archive",
         query: ["name", "owner", "built"], bodyType: "application/x-tar")

@@ -11,6 +11,8 @@ public enum JobAPI {
     public static let specOfApp = Endpoint<NoBody, JobSpec>(
         .get, "/v1/apps/{name}/job-spec", access: .read(.app), group: .jobs,
         summary: "Show a job with the settings of an app's service", query: ["service"])
+    /// Takes an ID, or a name for its newest job. The job `NAME.install` installs a model, and cancelling it removes
+    /// the model.
     public static let get = Endpoint<NoBody, JobView>(
         .get, "/v1/jobs/{name}", access: .read(.job), group: .jobs, summary: "Show a job")
     public static let results = Endpoint<NoBody, JobResults>(
@@ -21,6 +23,7 @@ public enum JobAPI {
         statuses: [204])
     public static let cancel = Endpoint<NoBody, JobView>(
         .post, "/v1/jobs/{name}/cancel", access: .write(.job), group: .jobs, summary: "Cancel a job")
+    /// The service's label `hivemind.parameters` lists the variables that it accepts, separated by spaces.
     public static let retry = Endpoint<JobParameters, JobView>(
         .post, "/v1/jobs/{name}/retry", access: .write(.job), group: .jobs, summary: "Retry a job",
         isBodyOptional: true, statuses: [201, 202])

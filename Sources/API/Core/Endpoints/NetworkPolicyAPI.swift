@@ -4,6 +4,7 @@
 public enum NetworkPolicyAPI {
     public static let list = Endpoint<NoBody, ItemList<NetworkPolicyView>>(
         .get, "/v1/network-policies", access: .read(.policy), group: .network, summary: "List network policies")
+    /// Gets 409 if a different network or egress policy has the name.
     public static let put = Endpoint<NetworkPolicyRequest, NetworkPolicyView>(
         .put, "/v1/network-policies/{name}", access: .write(.policy), group: .network,
         summary: "Create or update a network policy", statuses: [200, 201])

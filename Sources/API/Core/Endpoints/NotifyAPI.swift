@@ -5,6 +5,7 @@ public enum NotifyAPI {
     // The address of a target may contain a secret, so all of these require an admin.
     public static let list = Endpoint<NoBody, ItemList<NotifyTargetView>>(
         .get, "/v1/notify", access: .read(.token), group: .events, summary: "List notification targets")
+    /// A new target must accept a test message, as must a log target.
     public static let put = Endpoint<NotifyRequest, NotifyTargetView>(
         .put, "/v1/notify/{name}", access: .write(.token), group: .events,
         summary: "Create or update a notification target",

@@ -3,6 +3,8 @@
 /// The endpoints for OpenAI-compatible inference.
 public enum OpenAIAPI {
     // Inference does not change a model, so it requires only read access.
+    /// `model` is `NAME` or `NAMESPACE/NAME`. Errors have OpenAI's format, such as 404 `model_not_found` and 503
+    /// `model_not_ready`.
     public static let chatCompletions = Endpoint<RawBody, RawBody>(
         .post, "/openai/v1/chat/completions", access: .read(.app), group: .models,
         summary: "Create a chat completion", bodyType: "application/json", replyType: "application/json")

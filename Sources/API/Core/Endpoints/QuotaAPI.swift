@@ -8,6 +8,7 @@ public enum QuotaAPI {
     public static let get = Endpoint<NoBody, QuotaView>(
         .get, "/v1/quotas/{name}", access: .read(.quota), group: .network,
         summary: "Show the quota and usage of a namespace")
+    /// Replaces the whole quota. An absent limit is unlimited, or has its default.
     public static let put = Endpoint<NamespaceQuota, QuotaView>(
         .put, "/v1/quotas/{name}", access: .write(.quota), group: .network,
         summary: "Set the quota of a namespace", statuses: [200, 201])

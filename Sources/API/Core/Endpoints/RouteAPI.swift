@@ -7,6 +7,9 @@ public enum RouteAPI {
         .get, "/v1/routes", access: .read(.route), group: .network, summary: "List routes")
     public static let get = Endpoint<NoBody, WebRouteView>(
         .get, "/v1/routes/{name...}", access: .read(.route), group: .network, summary: "Show a route")
+    /// The name is like `example.com/api#x-canary=always&x-team=*`, with `#` as `%23`. A single label gets the cluster
+    /// domain, unless it ends with a dot. Gets 400 if the port cannot be determined, and 409 if another namespace owns
+    /// the domain.
     public static let put = Endpoint<WebRouteSpec, WebRouteView>(
         .put, "/v1/routes/{name...}", access: .write(.route), group: .network, summary: "Create or update a route",
         statuses: [200, 201])
@@ -22,6 +25,8 @@ public enum RouteAPI {
     public static let appDomain = Endpoint<NoBody, AppDomainView>(
         .get, "/v1/app-domains/{name}", access: .read(.route), group: .network,
         summary: "Show the name that an app would get below the cluster domain")
+    /// Lines add `request {node, client, user, method, url, status, milliseconds, sent_bytes, received_bytes, route,
+    /// fault, trace_id}`.
     public static let logs = Endpoint<NoBody, RawBody>(
         .get, "/v1/route-logs", access: .read(.route), group: .network, summary: "Read the request logs of routes",
         query: ["route", "follow", "tail", "since", "until", "grep"], replyType: "application/x-ndjson")

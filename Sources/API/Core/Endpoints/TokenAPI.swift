@@ -15,6 +15,7 @@ public enum TokenAPI {
         .post, "/v1/tokens/{id}/rotate", access: .write(.token), group: .access,
         summary: "Replace the secret of an API token", isBodyOptional: true)
     // The new secret grants no more than the caller already has.
+    /// Only for a token that rotates, or an admin's. A replaced secret gets 409.
     public static let renew = Endpoint<TokenRenewRequest, APITokenView>(
         .post, "/v1/whoami/renew", access: .read(.identity), group: .access,
         summary: "Renew the secret of the caller's token")

@@ -4,6 +4,7 @@
 public enum WeightsAPI {
     public static let list = Endpoint<NoBody, ItemList<WeightsView>>(
         .get, "/v1/weights", access: .read(.volume), group: .data, summary: "List installed models")
+    /// Gets 507 if a disk would be over 90% full, and 409 if another revision is installed.
     public static let install = Endpoint<InstallWeightsRequest, WeightsView>(
         .post, "/v1/weights", access: .write(.volume), group: .data, summary: "Install a model", statuses: [200, 202])
     public static let get = Endpoint<NoBody, WeightsView>(

@@ -13,7 +13,7 @@ public struct HubSearchRequest: Hashable, Codable, Sendable {
     public var token: Secret?
     /// Leaves out the models that no built-in runtime can serve.
     public var compatibleOnly: Bool?
-    /// A recent cached response is returned without a request to the hub.
+    /// Accepts a cached response of the last 10 minutes.
     public var preferCache: Bool?
 
     public init(query: String, limit: Int? = nil, endpoint: String? = nil, token: Secret? = nil) {
@@ -54,7 +54,7 @@ public struct HubModelSummary: Hashable, Codable, Sendable {
 public struct HubSearchView: Hashable, Codable, Sendable {
     public var items: [HubModelSummary]
     public var index: UInt64
-    /// When the hub said it; nil where it has just done so.
+    /// Set if the hub is unreachable: the time of the cached result.
     public var answeredAt: Timestamp?
     /// The time of the hub's response, if the cache answered because of `preferCache`.
     public var cachedAt: Timestamp?
@@ -96,16 +96,16 @@ public struct HubModelView: Hashable, Codable, Sendable {
     public var model: String
     public var revision: String
     public var commit: String
-    /// Whether its owner decides who gets it.
+    /// Whether its owner must grant access.
     public var isGated: Bool
     public var license: String?
     public var sizeBytes: Int64
     public var files: [WeightsFile]
-    /// What it takes of the memory of GPUs, estimated from its files; nil when none has weights.
+    /// Estimated from its files; nil if none has weights.
     public var gpuMemoryBytes: Int64?
     /// Those that answer.
     public var nodes: [WeightsRoomView]
-    /// When the hub said it; nil where it has just done so.
+    /// Set if the hub is unreachable: the time of the cached result.
     public var answeredAt: Timestamp?
     public var proposal: RuntimeProposal?
 
@@ -130,7 +130,7 @@ public struct HubModelView: Hashable, Codable, Sendable {
 public struct HubRefreshRequest: Hashable, Codable, Sendable {
     public static let modelsMax = 100
 
-    /// Ids of models; nil for all questions whose answers are kept.
+    /// Model IDs; nil for all cached queries.
     public var models: [String]?
     /// Address of the hub; nil for Hugging Face.
     public var endpoint: String?
@@ -152,11 +152,11 @@ public struct HubRefreshView: Hashable, Codable, Sendable {
     /// Nil for a search.
     public var revision: String?
     public var commit: String?
-    /// Whether the hub says something else than before, or for the first time.
+    /// Whether the hub's answer is new or has changed.
     public var isNew: Bool
     /// Of the answer that is kept now; nil when there is none.
     public var answeredAt: Timestamp?
-    /// Why there is no other one.
+    /// Why the refresh failed.
     public var reason: Reason?
 
     public init(

@@ -78,7 +78,7 @@ public struct HubSettingsRequest: Hashable, Codable, Sendable {
     public var endpoint: String?
     /// Nil keeps the stored token if the endpoint stays the same. An empty token deletes it.
     public var token: Secret?
-    /// A duration such as `6h`, or `off`. Nil for a day.
+    /// A duration of at least `1m`, or `off`. Nil for a day.
     public var syncInterval: String?
 
     public init(endpoint: String? = nil, token: Secret? = nil, syncInterval: String? = nil) {

@@ -10,7 +10,7 @@ public struct ServedModelView: Hashable, Codable, Sendable {
     public var runtime: String
     /// 1, 2, 3…: each change of the definition makes one.
     public var version: Int
-    /// `inactive`, `loading`, `canary`, or as of an app.
+    /// `inactive`, `loading`, `canary`, or an app's status.
     public var state: String
     public var replicas: ReplicaCounts
     /// Of OpenAI's API, for containers of the cluster.

@@ -12,9 +12,9 @@ public struct InstallWeightsRequest: Hashable, Codable, Sendable {
     /// Patterns of files; nil for all.
     public var include: [String]?
     public var exclude: [String]?
-    /// Here; nil: made of the hub's.
+    /// Its name in the cluster; nil derives it from `model`.
     public var name: String?
-    /// Names or ids, a volume on each; nil for the one with the most room.
+    /// Names or IDs. Each gets a volume; nil selects the node with the most space.
     public var nodes: [String]?
     /// Address of the hub; nil for Hugging Face.
     public var endpoint: String?
@@ -89,7 +89,7 @@ public struct WeightsRoomView: Hashable, Codable, Sendable {
     public var unusedBytes: Int64
     public var freeBytes: Int64
     public var totalBytes: Int64
-    /// What it still has to take for models that are on their way there.
+    /// The space that running downloads still need.
     public var comingBytes: Int64?
     /// Whether the model that was asked about could be installed there.
     public var hasRoom: Bool?
@@ -97,7 +97,7 @@ public struct WeightsRoomView: Hashable, Codable, Sendable {
     public var gpuCount: Int?
     /// Of all of them together; nil where the node does not know it of each.
     public var gpuMemoryBytes: Int64?
-    /// Whether they have what the model that was asked about takes, as far as that can be told.
+    /// Whether the GPUs seem to have enough memory for the requested model.
     public var hasGpuMemory: Bool?
 
     public init(

@@ -9,14 +9,17 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
     case quorumAtRisk = "quorum_at_risk"
     case diskFilling = "disk_filling"
     case clockApart = "clock_apart"
+    /// Soon means within two weeks.
     case certificateOld = "certificate_old"
     case scheduleFailed = "schedule_failed"
     case scheduleHeld = "schedule_held"
+    /// Also for the cluster's backup, or if another cluster took over its target.
     case backupFailed = "backup_failed"
     case backupOverdue = "backup_overdue"
     case routeErrors = "route_errors"
     case backupStopped = "backup_stopped"
     case volumeLost = "volume_lost"
+    /// Also while it waits for a manual failover.
     case standbyStale = "standby_stale"
     case secretStale = "secret_stale"
     case sourceFailed = "source_failed"
@@ -28,6 +31,7 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
     case scanOutdated = "scan_outdated"
     case declarationFailed = "declaration_failed"
     case grantEnded = "grant_ended"
+    /// Also if a backup is missing.
     case backupTestFailed = "backup_test_failed"
     case updateFailed = "update_failed"
 

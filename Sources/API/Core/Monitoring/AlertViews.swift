@@ -19,9 +19,9 @@ public struct AlertView: Hashable, Codable, Sendable, Advising {
     public var since: Timestamp
     /// Nil while it lasts.
     @OrNull public var endedAt: Timestamp?
-    /// Who looks after it.
+    /// The user who acknowledged it.
     @OrNull public var ackedBy: String?
-    /// Nobody is told of it before.
+    /// No notification is sent before then.
     @OrNull public var silencedUntil: Timestamp?
     /// The commands in `hint`, as data. Nil if there is none, or if the alert is over.
     public var actions: [FixAction]?
@@ -29,7 +29,7 @@ public struct AlertView: Hashable, Codable, Sendable, Advising {
     public var causedBy: String?
     /// The objects that are down or degraded because of this alert.
     public var affects: [Finding.Object]?
-    /// Only in a notification: the alerts that this one causes, which are not sent on their own.
+    /// Only in a notification: up to 50 alerts that this one causes, which are not sent on their own.
     public var consequences: [AlertView]?
 
     public init(
@@ -54,7 +54,7 @@ public struct AlertView: Hashable, Codable, Sendable, Advising {
 /// `POST /v1/alerts/answer`
 public struct AlertAnswerRequest: Hashable, Codable, Sendable {
     public var id: String
-    /// Says nothing of it for so long; nil only says that somebody looks after it.
+    /// How long to silence it; nil only acknowledges it.
     public var silenceMilliseconds: Int64?
 
     public init(id: String, silenceMilliseconds: Int64? = nil) {
@@ -66,10 +66,10 @@ public struct AlertAnswerRequest: Hashable, Codable, Sendable {
 /// `PUT /v1/notify/{name}`
 public struct NotifyRequest: Hashable, Codable, Sendable {
     public var kind: NotifyKind
-    /// Whoever knows it can write there: it is kept like a secret. Nil for mail.
+    /// Stored like a secret, because it grants access. Nil for mail.
     public var url: Secret?
     public var mail: MailTarget?
-    /// Nil for alerts alone.
+    /// `alerts`, `jobs` or both. Nil for alerts alone.
     public var events: [NotifyTopic]?
 
     public init(kind: NotifyKind, url: Secret) {

@@ -10,7 +10,7 @@ public struct Finding: Hashable, Codable, Sendable {
         /// Nil for an object of the cluster, such as a node.
         public var namespace: String?
         public var name: String
-        /// For an app: the service, if the finding concerns only that one.
+        /// For an app: the service, if the finding concerns only one.
         public var service: String?
 
         public static let cluster: Object = Object("cluster", name: "")
@@ -61,9 +61,10 @@ public struct Finding: Hashable, Codable, Sendable {
         }
     }
 
-    /// Identifies the rule, such as `route_wrong_port`. Later versions add codes.
+    /// Identifies the rule, such as `route_port_unreachable`. Later versions add codes.
     public var code: String
     public var object: Object
+    /// `error` does not work, `warning` needs attention, and `note` explains a state or a past fault.
     public var severity: Severity
     /// The cause, in one sentence that follows the subject.
     public var message: String

@@ -105,13 +105,13 @@ public struct LogTargetView: Hashable, Codable, Sendable {
     public var apps: [String]
     public var namespaces: [String]
     public var createdAt: Timestamp
-    /// Traces are sent there, no lines: what is counted are spans.
+    /// It gets traces, and the counters of lines count spans.
     public var traces: Bool
     /// True if the leader sends the audit log to this target; otherwise nil.
     public var audit: Bool?
-    /// How far each node is that answers.
+    /// The progress of each node that responds.
     public var nodes: [LogTargetProgress]
-    /// Nodes that do not say how far they are; nil when all do.
+    /// The nodes that do not respond.
     public var silent: [SilentNode]?
 
     public init(
@@ -134,7 +134,7 @@ public struct LogTargetView: Hashable, Codable, Sendable {
 public struct LogTargetProgress: Hashable, Codable, Sendable {
     public var node: String
     public var sentLines: Int64 = 0
-    /// The last time the target took some.
+    /// The last successful delivery.
     public var sentAt: Timestamp?
     /// Of the oldest line that waits; 0 when none does.
     public var lagMilliseconds: Int64 = 0
@@ -142,7 +142,7 @@ public struct LogTargetProgress: Hashable, Codable, Sendable {
     public var lostLines: Int64 = 0
     /// In requests that the target will never take.
     public var refusedLines: Int64 = 0
-    /// Why it takes nothing now, or what it refused last.
+    /// The current or last error.
     public var error: String?
 
     public init(node: String) { self.node = node }

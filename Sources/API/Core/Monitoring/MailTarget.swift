@@ -20,7 +20,7 @@ public struct MailTarget: Hashable, Codable, Sendable {
     /// Addresses without names.
     public var to: [String]
     public var from: String
-    /// Nil where the server takes mail from anybody.
+    /// Nil if the server needs no login.
     public var user: String?
     public var password: Secret?
 

@@ -10,14 +10,14 @@ public struct TimelineView: Hashable, Codable, Sendable {
     @OrNull public var namespace: String?
     public var name: String
     @OrNull public var app: String?
-    /// Who did it: `root`, the name of a token or a node. Nil for what nobody did.
+    /// `root`, or the name of a token or node. Nil for automatic events.
     @OrNull public var actor: String?
     /// One word: `put`, `scale`, `released`, `out_of_memory`, `down`.
     public var what: String
     @OrNull public var detail: String?
-    /// So often in a row.
+    /// The number of consecutive repeats.
     public var times: Int
-    /// Of the log.
+    /// The log index.
     public var index: UInt64
     /// The client's IP address, for a request to `hivemind.DOMAIN`.
     public var address: String?

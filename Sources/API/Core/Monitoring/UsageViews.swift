@@ -11,10 +11,14 @@ public struct TaskStatsView: Hashable, Codable, Sendable {
     @OrNull public var replica: Int?
     /// Name of the node.
     public var node: String
+    /// Over about a second; 100 is one core.
     public var cpuPercent: Double
+    /// Without reclaimable page cache.
     public var memoryBytes: Int64
     public var memoryLimitBytes: Int64
+    /// With page cache. Nil with cgroup v2 before Linux 5.19.
     @OrNull public var memoryPeakBytes: Int64?
+    /// Network and disk counters start with the container.
     public var networkReceivedBytes: Int64
     public var networkSentBytes: Int64
     public var diskReadBytes: Int64

@@ -12,9 +12,9 @@ public struct ExternalServiceRequest: Hashable, Codable, Sendable {
 public struct ExternalServiceView: Hashable, Codable, Sendable {
     public var name: String
     public var namespace: String
-    /// Where it leads.
+    /// The target host.
     public var external: String
-    /// What everybody in the cluster finds it by.
+    /// Its DNS name in the cluster.
     public var hostname: String
     public var createdAt: Timestamp
     public var version: UInt64

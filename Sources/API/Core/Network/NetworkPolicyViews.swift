@@ -25,9 +25,9 @@ public struct NetworkPolicyView: Hashable, Codable, Sendable {
     public var from: [String]
     /// Who made the exception; left out for a policy.
     public var exception: NetworkPolicySpec.Exception?
-    /// Services there are that it guards; none before they are deployed.
+    /// The deployed services that it guards.
     public var services: Int
-    /// Those of `from` that are nobody now; left out where there are none.
+    /// The entries of `from` that do not exist.
     public var absent: [String]?
     /// Callers in `from` that still cannot connect, because they share no network with the target.
     public var blocked: [String]?
@@ -69,9 +69,9 @@ public struct EgressPolicyView: Hashable, Codable, Sendable {
     public var namespace: String
     public var from: String
     public var to: [String]
-    /// Services there are that it limits; none before they are deployed.
+    /// The deployed services that it limits.
     public var services: Int
-    /// Those of `to` that are nobody now; left out where there are none.
+    /// The entries of `to` that do not exist.
     public var absent: [String]?
     public var createdAt: Timestamp
     public var version: UInt64
@@ -96,7 +96,7 @@ public struct NetworkDefaultRequest: Hashable, Codable, Sendable {
     public enum Default: String, Codable, Sendable, CaseIterable { case allow, deny, `private` }
 
     public var `default`: Default
-    /// True: of their own calls; else of calls to them.
+    /// True for outgoing connections.
     public var egress: Bool?
 
     public init(default: Default, egress: Bool? = nil) {
@@ -107,11 +107,11 @@ public struct NetworkDefaultRequest: Hashable, Codable, Sendable {
 
 /// Who may call whom.
 public struct NetworkMatrixView: Hashable, Codable, Sendable {
-    /// Whose default is to deny, sorted.
+    /// Namespaces whose default is `deny`.
     public var closedNamespaces: [String]
-    /// Whose default is `allow`, sorted; left out where there are none. The others are `private`.
+    /// Namespaces whose default is `allow`. The others are `private`.
     public var openNamespaces: [String]?
-    /// Whose apps call nobody by default, sorted; left out where there are none.
+    /// Namespaces that deny outgoing connections by default.
     public var egressClosedNamespaces: [String]?
     /// Every service, by namespace, app and name.
     public var items: [Item]

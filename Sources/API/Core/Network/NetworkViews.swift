@@ -27,9 +27,9 @@ public struct NetworkView: Hashable, Codable, Sendable {
     public var kind: String
     public var subnet: IPv4Subnet
     public var used: Int
-    /// `wireguard`, or `none`: what nodes send one another can be read on the way.
+    /// `wireguard` or `none`.
     public var encryption: String
-    /// Shares of the nodes; empty where there are none.
+    /// The subnets of the nodes.
     public var nodes: [Node]
 
     public init(
@@ -50,7 +50,7 @@ public struct NetworkDoctorView: Hashable, Codable, Sendable {
         public var from: String
         public var to: String
         public var finding: PathFinding
-        /// Nil when all is well.
+        /// Nil if the path is healthy.
         public var reason: Reason?
         /// When the two last agreed on keys; nil where nothing is encrypted, or they have not.
         public var lastHandshake: Timestamp?
@@ -71,7 +71,7 @@ public struct NetworkDoctorView: Hashable, Codable, Sendable {
         public var node: String
         /// What was tried with real packets; empty on a node without containers.
         public var tried: [String]
-        /// What is in the way, with what helps.
+        /// What blocks traffic, with the fix.
         public var findings: [Reason]
 
         public init(node: String, tried: [String], findings: [Reason]) {
@@ -81,7 +81,7 @@ public struct NetworkDoctorView: Hashable, Codable, Sendable {
         }
     }
 
-    /// Every path and every node is, and every node was asked.
+    /// True if all nodes responded, and all nodes and paths are healthy.
     public var healthy: Bool
     public var nodes: [Node]?
     public var paths: [Path]

@@ -21,7 +21,7 @@ public struct WebRouteView: Hashable, Sendable {
 
     public var domain: String
     public var path: String
-    /// Headers that requests must have, as they stand behind the `#` of its name; nil for all that no other route wants.
+    /// The headers that requests must have, as after the `#` of its name.
     public var match: String?
     public var namespace: String
     public var spec: WebRouteSpec
@@ -31,11 +31,11 @@ public struct WebRouteView: Hashable, Sendable {
     /// Who made its certificate: `local`, `acme`, `given`; nil without https.
     public var certificateSource: String?
     public var certificateEndsAt: Timestamp?
-    /// Why the public authority is not asked for a better one.
+    /// Why the public CA is not used.
     public var certificateReason: Reason?
     /// Why browsers reject the certificate of `url`, with the missing step.
     public var certificateWarning: Reason?
-    /// Nil if the route is not traced.
+    /// `propagating` without a log target for traces. Nil if the route is not traced.
     public var traceState: TraceState?
     /// True if the route is part of its app's release; nil for a route that was created manually.
     public var declared: Bool?
@@ -180,7 +180,7 @@ public struct DomainCheckView: Hashable, Codable, Sendable {
 /// The authority of the cluster for names that no public one knows: `GET /v1/certificate-authority`.
 public struct WebAuthorityView: Hashable, Codable, Sendable {
     public var acme: ACMESettings?
-    /// PEM, for browsers that are to believe the cluster; nil before the first certificate was made.
+    /// The cluster's CA as PEM, for browsers; nil before the first certificate.
     public var localAuthority: String?
 
     public init(acme: ACMESettings?, localAuthority: String?) {

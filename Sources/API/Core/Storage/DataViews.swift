@@ -17,11 +17,11 @@ public struct VolumeView: Hashable, Codable, Sendable {
     /// Apps, sorted.
     public var usedBy: [String]
     public var createdAt: Timestamp
-    /// The last time a backup was read whole; left out when none was, and of lists.
+    /// The last backup test. Not in lists.
     public var proof: VolumeProof?
     /// Set while its node is down or removed, or its data is missing: the age of the latest backup, and the command that restores it.
     public var lost: Reason?
-    /// The time of the latest backup that the cluster knows.
+    /// The time of its latest backup, preferably one outside its node.
     public var lastBackupAt: Timestamp?
     /// Set for an old copy: the volume that was restored on another node, or that was here before the node left its cluster.
     public var oldCopyOf: String?

@@ -5,7 +5,7 @@ public struct NodeDiskView: Hashable, Codable, Sendable {
     public struct Part: Hashable, Codable, Sendable {
         public var count: Int
         public var sizeBytes: Int64
-        /// Of what nobody needs: `hivemind system prune` removes it.
+        /// The items that `hivemind system prune` removes.
         public var unusedCount: Int
         public var unusedBytes: Int64
 
@@ -27,6 +27,7 @@ public struct NodeDiskView: Hashable, Codable, Sendable {
 
     /// Name of the node.
     public var node: String
+    /// A shared layer counts for each image.
     public var images: Part
     /// What containers wrote outside of volumes.
     public var containers: Part

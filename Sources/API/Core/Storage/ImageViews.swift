@@ -15,7 +15,7 @@ public struct TagImageRequest: Hashable, Codable, Sendable {
 /// `POST /v1/images/push`
 public struct PushImageRequest: Hashable, Codable, Sendable {
     public var image: String
-    /// Where to; nil for where its name says.
+    /// The name to push to; nil for the image's own.
     public var target: String?
 
     public init(image: String, target: String? = nil) {

@@ -37,12 +37,12 @@ public struct VolumeRestoreRequest: Hashable, Codable, Sendable {
     /// No backup: a lost volume starts again without files.
     public static let empty = "empty"
 
-    /// `latest`, `-`, `empty`, a file on a node, `s3://bucket/prefix/name` or `restic:repository/name`. A directory, prefix or
-    /// repository stands for the latest backup in it.
+    /// `latest`, a file on a node, `s3://bucket/prefix/name` or `restic:repository/name`. A directory, prefix or
+    /// repository stands for its latest backup. A lost or missing volume also accepts `-` and `empty`.
     public var from: String
     /// How the bucket is reached; nil when that is known.
     public var bucket: BucketAccess?
-    /// All of it is read, and nothing is made of it.
+    /// Reads the whole backup, and restores nothing.
     public var test: Bool?
     /// The node for a volume that is lost or does not exist. Nil lets the cluster choose.
     public var node: String?
@@ -126,7 +126,7 @@ public struct VolumeBackupsView: Hashable, Codable, Sendable {
     public var reason: Reason?
     /// Newest first.
     public var files: [VolumeBackupFile]
-    /// Why directories and buckets could not be looked at: what should be there is said instead. Nil when nobody looked.
+    /// The targets that could not be read. For these, `files` has the expected backups.
     public var faults: [Reason]?
     /// All schedules.
     public var schedules: [BackupScheduleView]?

@@ -5,7 +5,7 @@ public import Model
 public struct VolumeFilesView: Hashable, Codable, Sendable {
     /// From the volume's root.
     public var path: String
-    /// By name, the first ones.
+    /// The first 1,000 by name.
     public var items: [VolumeFileView]
     /// How many there are.
     public var count: Int
@@ -38,7 +38,7 @@ public struct VolumeFileView: Hashable, Codable, Sendable {
 public struct VolumeFileContent: Hashable, Codable, Sendable {
     public static let bytesMax: Int = 1 << 20
 
-    /// Base64.
+    /// Base64, up to 1 MiB.
     public var data: String
     /// Changes with the content. It is also the `ETag`.
     public var version: UInt64

@@ -15,7 +15,10 @@ package enum BuildAPI {
     package static let builder = Endpoint<NoBody, BuilderView>(
         .get, "/v1/images/builder", access: .read(.image), group: .images,
         summary: "Show the image builder of this node")
-    /// The reply has one `BuildEvent` on each line.
+    /// The tar's first file is `hivemind-build.json`, with `image` and any of `context, dockerfile, dockerfile_inline,
+    /// dockerignore, target, args, labels, tags, no_cache, pull, secrets, additional_contexts, extra_hosts, network,
+    /// shm_size, ulimits, logins`. `args` and `labels` list `NAME=VALUE`, and `secrets` maps IDs to Base64. Each line
+    /// of the reply has `log` or nothing, and the last `images` or `error`. A disconnect ends the build.
     package static let build = Endpoint<RawBody, RawBody>(
         .post, "/v1/images/build", access: .write(.image), group: .images, summary: "Build an image from an archive",
         query: ["owner", "namespace"], bodyType: "application/x-tar", replyType: "application/x-ndjson")

@@ -6,6 +6,7 @@ package import Model
 package enum ClusterBackupAPI {
     package static let get = Endpoint<NoBody, ClusterBackupView>(
         .get, "/v1/cluster/backup", access: .read(.snapshot), group: .cluster, summary: "Show the cluster's backups")
+    /// Keeps omitted fields. A run has ended when `run.finished_at` is set.
     package static let put = Endpoint<ClusterBackupRequest, ClusterBackupView>(
         .put, "/v1/cluster/backup", access: .write(.snapshot), group: .cluster,
         summary: "Back up the cluster, once or on a schedule")

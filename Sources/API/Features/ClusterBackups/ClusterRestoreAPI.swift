@@ -4,6 +4,7 @@ package import Model
 
 /// The endpoints that restore a cluster, or one app of it, from a cluster backup.
 package enum ClusterRestoreAPI {
+    /// Gets 403 for a wrong recovery code, and 409 if this cluster is not empty or the old one still runs.
     package static let start = Endpoint<ClusterRestoreRequest, ClusterRestoreView>(
         .post, "/v1/cluster/restores", access: .write(.snapshot), group: .cluster,
         summary: "Start or resume a restore from a cluster backup", statuses: [200, 202])

@@ -84,7 +84,7 @@ package struct DataRisk: Hashable, Codable, Sendable {
     package var ifAllDie: Loss
     /// The volumes that hold it.
     package var volumes: [String] = []
-    /// An app uses it, it has no backup, and nobody has chosen that.
+    /// An app uses it, it has no backup, and it is not excluded on purpose.
     package var unprotected: Bool = false
     /// Why its backups fail, or are less than they seem.
     package var warning: String?

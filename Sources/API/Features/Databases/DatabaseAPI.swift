@@ -6,8 +6,11 @@ package import Model
 package enum DatabaseAPI {
     package static let list = Endpoint<NoBody, ItemList<DatabaseView>>(
         .get, "/v1/databases", access: .read(.app), group: .data, summary: "List databases")
+    /// After a 202, poll until `switchover_to` is gone, `job` or `verification` stops running, or `upgrade.phase` is
+    /// `finished` or `failed`.
     package static let get = Endpoint<NoBody, DatabaseView>(
         .get, "/v1/databases/{name}", access: .read(.app), group: .data, summary: "Get a database")
+    /// Gets 409 if it exists. Scale, update and delete a database through its app.
     package static let create = Endpoint<DatabaseSpec, DatabaseView>(
         .put, "/v1/databases/{name}", access: .write(.app), group: .data, summary: "Create a database", statuses: [201])
     package static let switchover = Endpoint<SwitchoverRequest, DatabaseView>(
@@ -25,6 +28,7 @@ package enum DatabaseAPI {
     package static let verify = Endpoint<NoBody, DatabaseView>(
         .post, "/v1/databases/{name}/verify", access: .write(.app), group: .data,
         summary: "Restore the backups of a database into a scratch replica, and check it", statuses: [202])
+    /// Needs the permission `secret`, as does deleting the data.
     package static let upgrade = Endpoint<DatabaseUpgradeRequest, DatabaseView>(
         .post, "/v1/databases/{name}/upgrade", access: .write(.app), group: .data,
         summary: "Move a database to another major version, or undo that", statuses: [202])

@@ -6,7 +6,7 @@ package struct DatabaseRepository: Hashable, Codable, Sendable {
     /// `s3://BUCKET/PREFIX`
     package var url: String
     package var bucket: BucketAccess
-    /// PEM certificates to trust instead of the public authorities.
+    /// PEM certificates to trust instead of the public CAs.
     package var authority: String?
 
     package init(url: String, bucket: BucketAccess, authority: String?) {

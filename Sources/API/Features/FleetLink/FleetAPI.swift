@@ -15,7 +15,9 @@ package enum FleetAPI {
 
 // The errors for which `fleet connect` has its own exit codes.
 extension Problem.Cause {
+    /// The fleet hub does not respond.
     package static let hubUnreachable = Self(rawValue: "hub_unreachable")
+    /// The fleet hub rejects the cluster.
     package static let hubDenied = Self(rawValue: "hub_denied")
 }
 

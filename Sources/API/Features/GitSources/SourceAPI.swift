@@ -8,9 +8,12 @@ package enum SourceAPI {
         .get, "/v1/sources", access: .read(.app), group: .apps, summary: "List the git sources of apps")
     package static let get = Endpoint<NoBody, SourceView>(
         .get, "/v1/apps/{name}/source", access: .read(.app), group: .apps, summary: "Show the git source of an app")
+    /// A missing field stays, and an empty one is removed. A repository on the node needs an admin. With `git`,
+    /// `branch` and `path` default to those of the last successful deploy.
     package static let set = Endpoint<SourceSettings, SourceView>(
         .put, "/v1/apps/{name}/source", access: .write(.app), group: .apps,
         summary: "Deploy an app from a git repository", statuses: [200, 201])
+    /// With credentials, send it to a voter.
     package static let plan = Endpoint<SourceSettings, ProjectReview>(
         .post, "/v1/apps/{name}/source/plan", access: .write(.app), group: .apps,
         summary: "Show the inputs and the plan of a git repository without storing anything")
@@ -20,6 +23,8 @@ package enum SourceAPI {
     package static let sync = Endpoint<NoBody, SourceView>(
         .post, "/v1/apps/{name}/source/sync", access: .write(.app), group: .apps,
         summary: "Deploy the newest commit now", statuses: [202])
+    /// Needs `X-Hub-Signature-256`, `X-Hub-Signature` (SHA-256), `X-Gitea-Signature`, `X-Forgejo-Signature`,
+    /// `webhook-signature` or `X-Gitlab-Token`.
     package static let webhook = Endpoint<RawBody, NoBody>(
         .post, "/v1/apps/{name}/source/webhook", access: .public, group: .apps,
         summary: "Receive a signed webhook from a git server", query: ["namespace"], bodyType: "application/json",
@@ -54,8 +59,8 @@ package struct SourceSettings: Hashable, Codable, Sendable {
     package var previewTtl: String?
     /// `NAME` or `NAME=SECRET`: secrets that each preview gets a copy of.
     package var previewSecrets: [String]?
-    /// The content of a `.env` file. It sets the variables that it names, and the other stored ones stay.
-    /// Replies contain none of these four.
+    /// The content of a `.env` file. It sets the variables that it names, and the other stored ones stay. An empty text
+    /// removes all. Replies contain no values.
     package var env: Secret?
     package var previewEnv: Secret?
     /// Applied after `env`. A variable without a value is removed.

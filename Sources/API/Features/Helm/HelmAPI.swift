@@ -13,6 +13,7 @@ package enum HelmAPI {
     package static let content: Endpoint<NoBody, HelmContent> = Endpoint(
         .post, "/v1/helm-releases/{name}/content", access: .write(.secret), group: .apps,
         summary: "Read the values, manifest and notes of a revision", query: ["revision"], requiredQuery: ["revision"])
+    /// The lock lasts 15 s. A request whose `id` does not hold it gets 409.
     package static let begin: Endpoint<HelmBegin, HelmRelease> = Endpoint(
         .post, "/v1/helm-releases/{name}/begin", access: .write(.secret), group: .apps,
         summary: "Lock a Helm release and store its next revision")
@@ -37,8 +38,8 @@ package struct HelmContent: Hashable, Codable, Sendable {
     package var preserved: [String]?
     /// No part of the manifest was skipped. A rollback must not skip one either, such as a Secret that is gone by then.
     package var isWhole: Bool?
-    /// In a reply: the permissions of the revision's author, if the caller has more. In a request: limits for the new revision,
-    /// because it takes content from such a revision.
+    /// In a reply: the permissions of the revision's author, if the caller has more. Send them as `Hivemind-Limits` to
+    /// apply it. In a request: limits for the new revision, because it takes content from such a revision.
     package var limits: CallerLimits?
     /// In a reply: the author's access has ended, so the revision's hooks must not run.
     package var hooksPaused: Bool?
@@ -66,7 +67,7 @@ package struct HelmBegin: Hashable, Codable, Sendable {
     package var content: HelmContent?
     /// The release owns these from now on, so that a later operation can remove them if this one is interrupted.
     package var objects: [HelmObject]?
-    /// The IDs of those that exist already. Each must be one that a release of this name has kept.
+    /// Those that exist already, as `KIND/NAMESPACE/NAME`. Each must be one that a release of this name has kept.
     package var reclaimed: [String]?
     /// A hook runs in another namespace. Hooks are not among the objects.
     package var spansNamespaces: Bool?

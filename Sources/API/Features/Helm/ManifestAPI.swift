@@ -3,7 +3,7 @@ package import APIModel
 
 /// The endpoints that apply a whole import of Kubernetes manifests, or a whole Helm operation.
 package enum ManifestAPI {
-    /// The body is a `ManifestRun`, and each line of the reply a `ManifestEvent`.
+    /// Only for the CLI. The body is a `ManifestRun`, and each line of the reply a `ManifestEvent`.
     package static let apply: Endpoint<RawBody, RawBody> = Endpoint(
         .post, "/v1/manifest-runs", access: .write(.app), group: .apps,
         summary: "Apply converted manifests or a Helm release, and stream the progress",

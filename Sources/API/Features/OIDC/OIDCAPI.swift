@@ -26,9 +26,11 @@ package enum OIDCAPI {
         .get, "/v1/oidc", access: .public, group: .access, summary: "Show whether single sign-on is set up")
     package static let startDevice = Endpoint<NoBody, DeviceLogin>(
         .post, "/v1/oidc/device", access: .public, group: .access, summary: "Start a login with the device flow")
+    /// Poll until it returns 201, less often after the state `slow_down`.
     package static let pollDevice = Endpoint<DevicePoll, LoginResult>(
         .post, "/v1/oidc/device/token", access: .public, group: .access,
         summary: "Get the session of a device flow, once the user has approved it", statuses: [201, 202])
+    /// A rejected token gets 401, and a valid one without a role 403.
     package static let exchange = Endpoint<TokenExchange, APITokenView>(
         .post, "/v1/oidc/exchange", access: .public, group: .access,
         summary: "Exchange a CI system's OIDC token for a short-lived API token", statuses: [201])

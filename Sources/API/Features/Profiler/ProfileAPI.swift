@@ -18,6 +18,7 @@ package struct ProfileRequest: Hashable, Codable, Sendable {
     /// The time that a node may need after the recording, to find function names and draw the graphs.
     package static let processingSecondsMax: Int = 120
 
+    /// From 1 to 120.
     package var seconds: Int?
     /// Nil records both.
     package var type: Kind?

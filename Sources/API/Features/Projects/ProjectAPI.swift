@@ -6,7 +6,9 @@ package enum ProjectAPI {
     /// Its value is the text of a `.env` file in base64. Unlike a query, a header appears in no request log.
     package static let envFileHeader: String = "Hivemind-Env-File"
 
-    /// With `dry_run`, the reply is an `AppPlanView`; with `inputs` too, it is a `ProjectReview`.
+    /// With `dry_run`, the reply is an `AppPlanView`; with `inputs` too, it is a `ProjectReview`. An invalid archive
+    /// gets 400, and an invalid project or a failed build 422. The header `Hivemind-Warning` names keys that work
+    /// differently.
     package static let put = Endpoint<RawBody, AppView>(
         .put, "/v1/apps/{name}/project", access: .write(.app), group: .apps,
         summary: "Deploy a Compose file, or an archive of a project's folder",

@@ -4,6 +4,7 @@ package import Model
 
 /// The endpoints for secrets that the cluster reads from an external store.
 package enum SecretSourceAPI {
+    /// Gets 422 or 429 if the external store fails, as does a refresh.
     package static let link = Endpoint<SecretSourceRequest, SecretView>(
         .put, "/v1/secrets/{name}/source", access: .write(.secret), group: .data,
         summary: "Read a secret from an external store, now and on a schedule", statuses: [200, 201])

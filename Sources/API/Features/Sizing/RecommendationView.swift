@@ -23,6 +23,7 @@ package struct ServiceRecommendation: Hashable, Codable, Sendable {
     package var windowSeconds: Int64
     /// The part of the window that has metrics.
     package var measuredSeconds: Int64
+    /// In thousandths of a core.
     package var cpu: ResourceRecommendation
     package var memory: ResourceRecommendation
     /// Applies the recommendation; nil when there is nothing to apply.
@@ -72,7 +73,7 @@ package struct ResourceRecommendation: Hashable, Codable, Sendable {
     /// The limit, or the reservation of a service without a limit.
     package var current: Int64?
     package var usage: Usage?
-    /// Nil when the action is `unknown`.
+    /// Nil when the action is `unknown`, because of too few metrics.
     package var recommended: Int64?
     package var action: Action = .unknown
     package var reason: String = ""

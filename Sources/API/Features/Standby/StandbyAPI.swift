@@ -12,12 +12,14 @@ package enum StandbyAPI {
     package static let put = Endpoint<StandbyRule, StandbyView>(
         .put, "/v1/volumes/{name}/standby", access: .write(.volume), group: .data,
         summary: "Keep a standby copy of a volume on another node")
+    /// Gets 409 while its copy may be the only one.
     package static let delete = Endpoint<NoBody, NoBody>(
         .delete, "/v1/volumes/{name}/standby", access: .write(.volume), group: .data,
         summary: "Turn off the standby of a volume", statuses: [204])
     package static let sync = Endpoint<NoBody, StandbyView>(
         .post, "/v1/volumes/{name}/standby/sync", access: .write(.volume), group: .data,
         summary: "Update the standby copy of a volume now", statuses: [202])
+    /// Gets 409 if the volume's node is up, or if no copy is available.
     package static let failover = Endpoint<NoBody, StandbyView>(
         .post, "/v1/volumes/{name}/failover", access: .write(.volume), group: .data,
         summary: "Replace a lost volume with its standby copy", statuses: [202])

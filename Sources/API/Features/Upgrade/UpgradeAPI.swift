@@ -7,9 +7,11 @@ package enum UpgradeAPI {
         .post, "/v1/cluster/upgrade/packages", access: .write(.membership), group: .cluster,
         summary: "Upload a package for an upgrade that this node will run", query: ["sha256"],
         bodyType: "application/x-tar", statuses: [201])
+    /// Send it to the node that has the uploads. That node performs the other steps.
     package static let run = Endpoint<UpgradeRequest, UpgradeProgress>(
         .post, "/v1/cluster/upgrade", access: .write(.membership), group: .cluster,
         summary: "Upgrade all nodes with the uploaded packages", statuses: [202])
+    /// A node that is restarting still finishes or rolls back.
     package static let cancel = Endpoint<NoBody, NoBody>(
         .delete, "/v1/cluster/upgrade", access: .write(.membership), group: .cluster,
         summary: "Stop the upgrade that a node runs", statuses: [204])

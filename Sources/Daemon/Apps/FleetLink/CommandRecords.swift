@@ -12,6 +12,7 @@ internal import Store
 struct CommandRecords: Sendable {
     typealias Stored = StoredRecord<String, CommandRecord>
 
+    /// A hub's command and its result.
     static let records: RecordType<String, CommandRecord> = RecordType("fleet_command", coding: .exact)
 
     let backend: NodeBackend

@@ -21,6 +21,7 @@ package struct FleetRoutes: Sendable {
             guard (try? request.permit(.read, .fleet)) != nil else { return [] }
             let link: FleetView = try await FleetRoutes(backend: backend).view()
             guard link.state == .error, let name = link.name, let error = link.error else { return [] }
+            // Finding `fleet_failing`: the link to the fleet hub fails.
             return [
                 Finding("fleet_failing", Finding.Object("fleet", name: name), error, command: "hivemind fleet status")
             ]

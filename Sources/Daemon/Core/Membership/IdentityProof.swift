@@ -8,12 +8,12 @@ internal import X509
 /// What a node shows to get another certificate where its own opens no connection any more: because it expired, or because the
 /// cluster goes on under another id. Good for that alone.
 package struct IdentityProof: Codable, Sendable {
-    /// PEM, the one it has.
+    /// The current one, as PEM.
     package var certificate: String
     /// PEM, the request for the next one.
     package var request: String
-    /// Base64: the request (DER), signed with the key of the certificate it has (ECDSA P-256, SHA-256). Of use to nobody who
-    /// has not the key of the request.
+    /// Base64: the request (DER), signed with the key of the current certificate (ECDSA P-256, SHA-256). It is useless
+    /// without the request's key.
     var signature: String
 
     package static let purpose = "hivemind renewal 1\n"

@@ -58,7 +58,7 @@ package struct LeaderAnswer: Codable, Sendable {
 /// What a machine that wants to become a node shows and says.
 package struct JoinApplication: Codable, Sendable, CustomStringConvertible, CustomReflectable {
     package var tokenId: String
-    /// Base32. Goes to nodes of the cluster only, over a connection whose authority the token names.
+    /// Base32. It is sent only over a connection whose CA the token names.
     package var secret: String
     package var node: NodeID
     package var name: String

@@ -7,7 +7,7 @@ package import Store
 /// What a machine shows and asks before it applies.
 package struct PreflightQuestion: Codable, Sendable, CustomStringConvertible, CustomReflectable {
     package var tokenId = ""
-    /// Base32. Goes to nodes of the cluster only, over a connection whose authority the token names.
+    /// Base32. It is sent only over a connection whose CA the token names.
     package var secret = ""
     package var name: String
     /// As in `JoinApplication`.

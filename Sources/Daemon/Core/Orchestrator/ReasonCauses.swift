@@ -2,7 +2,8 @@
 public import Model
 
 extension Problem.Cause {
-    /// A health check, or a startup or readiness probe, fails. See also `notYetHealthy`.
+    /// A health check or probe fails. `subject` is `cannot_run`, `no_connection`, `timeout`, `status_401`,
+    /// `status_403`, `status_404` or `other`, as for `notYetHealthy` and `livenessFailed`.
     public static let checkFailed: Problem.Cause = Problem.Cause(rawValue: "check_failed")
     /// A container is restarted because its liveness probe failed.
     public static let livenessFailed: Problem.Cause = Problem.Cause(rawValue: "liveness_failed")

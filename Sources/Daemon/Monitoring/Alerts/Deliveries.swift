@@ -16,6 +16,7 @@ final class Deliveries: Sendable {
     static let triesMax = 6
     /// Of an alert that is refused for good: an address may be wrong for a moment. The end of a job has one, as others wait behind it.
     static let refusedTriesMax = 3
+    // Finding `notify_failing`: notifications cannot be delivered to a target.
     /// Of the alert about who takes nothing.
     static let rule = "notify_failing"
     /// That alert begins so long after the first message that was not taken, and ends so long after the last one.

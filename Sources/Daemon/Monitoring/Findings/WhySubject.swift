@@ -129,6 +129,7 @@ package struct WhySubject: Sendable {
         var subject = WhySubject("schedule", cron.key, "\(next); \(last)", apps: cron.lastJob.map { [$0] } ?? [])
         subject.parts = subject.apps.map { Finding.Object("job", $0) }
         guard cron.paused else { return subject }
+        // Finding `schedule_paused`: a schedule is paused.
         subject.findings = [
             Finding(
                 "schedule_paused", subject.object, "starts no jobs while it is paused", severity: .note,

@@ -12,6 +12,7 @@ package enum Metric: String, CaseIterable, Codable, Sendable {
     case taskWritten = "hivemind_task_disk_written_bytes_per_second"
     case taskProcesses = "hivemind_task_processes"
     case taskRestarts = "hivemind_task_restarts"
+    /// Absent until that happens.
     case taskThrottled = "hivemind_task_cpu_throttled_percent"
     case nodeCPU = "hivemind_node_cpu_percent"
     case nodeMemory = "hivemind_node_memory_bytes"
@@ -31,9 +32,13 @@ package enum Metric: String, CaseIterable, Codable, Sendable {
     case nodePull = "hivemind_node_registry_pull_milliseconds"
     case routeRequests = "hivemind_route_requests_per_second"
     case routeForwarded = "hivemind_route_forwarded_per_second"
+    /// It includes the proxy's own.
     case routeErrors = "hivemind_route_errors_per_second"
+    /// It is the time to first byte of up to 1,024 recent responses.
     case routeResponse = "hivemind_route_response_milliseconds"
+    /// Routes do not count. For UDP, a connection is one sender's packets until both sides are idle.
     case portConnections = "hivemind_port_connections_per_second"
+    /// For UDP, each packet counts.
     case portRefused = "hivemind_port_refused_per_second"
 
     /// The places of values in a record. Files keep them: new ones go to the end, none is taken away. What changes all the time

@@ -35,6 +35,7 @@ package struct ZoneCheck: Sendable {
     package func findings(for request: APIRequest) async throws -> [Finding] {
         guard request.caller.namespace == nil, let plan = try await plan() else { return [] }
         return try await faults(plan).map {
+            // Finding `dns_delegation`: the delegation of the cluster domain is wrong, or port 53 does not answer.
             Finding(
                 "dns_delegation", Finding.Object("domain", name: plan.domain), $0.message,
                 severity: $0.isError ? .error : .warning, fix: Hint(text: $0.hint))

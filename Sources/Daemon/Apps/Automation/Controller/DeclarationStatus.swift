@@ -9,7 +9,7 @@ internal import Store
 
 /// The plan together with the steps that failed. Failures are feature records, so that every node can report them.
 struct DeclarationStatus: Sendable {
-    /// By app and the hash of the step.
+    /// Why a declared object cannot be set up, by app and the hash of the step.
     static let failures: RecordType<ObjectPart, Reason> = RecordType(
         "declaration_failure", coding: .snakeCase)
     private static let retryMilliseconds: Int64 = Period.milliseconds(60_000)

@@ -99,6 +99,7 @@ package enum SourceReports {
         if let commit = view.deployingCommit {
             notes.append(Reason(.waiting, "commit \(commit.prefix(12)) is being deployed"))
         }
+        // Finding `source_note`: a commit is being deployed, or its deploy left a note.
         return findings + notes.map { finding($0, "source_note", .note) }
     }
 

@@ -12,6 +12,7 @@ internal import Store
 
 /// Reads and writes the records of sources.
 struct SourceStore: Sendable {
+    /// A git source and its status.
     static let records: RecordType<ObjectKey, Source> = RecordType(
         "app_source", coding: .exact, limits: RecordLimits(perNamespace: 200))
     /// The variables of production and of previews are the sealed parts, under the key of their source.

@@ -6,6 +6,7 @@ internal import Store
 
 /// Where the code of a release came from.
 struct ReleaseOrigin: Hashable, Codable, Sendable {
+    /// The commit of a release.
     static let records: RecordType<ObjectKey, ReleaseOrigin> = RecordType(
         "release_origin", coding: .exact, level: .level9, limits: RecordLimits(keepNewest: 10_000))
 

@@ -71,11 +71,13 @@ package struct ClusterCheckup: Sendable {
                     ? nil : Finding("no_leader", .cluster, text, fix: "start the nodes that are down")
             }
             if status.runtime.isReady, status.runtime.conditions.contains(text) {
+                // Finding `node_limit`: the machine lacks a feature.
                 return Finding("node_limit", .node(status.node), text, severity: .note)
             }
             let reason: Reason =
                 known.first { $0.message == text }
                 ?? Reason(.waiting, text, hint: "run `journalctl -u hivemind` on that node for details")
+            // Finding `node_condition`: another condition of the node's status.
             return Finding(reason, .node(status.node), code: "node_condition")
         }
     }
@@ -87,6 +89,7 @@ package struct ClusterCheckup: Sendable {
         let silent: Set<String> = Set(view.silent.map(\.node))
         let down: Set<String> = Set(
             try await backend.state.read { try $0.nodes() }.filter { $0.liveness != .ready }.map(\.name))
+        // Finding `network_broken`, `overlay_path`: test traffic fails on a node, or between two.
         let own: [Finding] = (view.nodes ?? []).flatMap { node in
             node.findings.map { Finding($0, .node(node.node), code: "network_broken") }
         }
@@ -102,6 +105,7 @@ package struct ClusterCheckup: Sendable {
         try await GrantReports(backend).grantViews(namespace: namespace).items.filter { $0.state == .unlimited }
             .compactMap { work in
                 work.reason.map {
+                    // Finding `full_permissions`: stored work of an earlier version runs with full permissions.
                     Finding(
                         $0, Finding.Object(work.kind, namespace: work.namespace, name: work.name),
                         code: "full_permissions", severity: .note)

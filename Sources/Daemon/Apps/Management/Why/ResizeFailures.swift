@@ -16,6 +16,7 @@ package struct ResizeFailures: Hashable, Codable, Sendable {
         }
     }
 
+    /// By node: the tasks that it could not resize.
     static let records: RecordType<NodeID, ResizeFailures> = RecordType(
         "resize_failures", coding: .snakeCase, limits: RecordLimits(keepNewest: 1000),
         owner: { .node($0) })
@@ -40,6 +41,7 @@ package struct ResizeFailures: Hashable, Codable, Sendable {
             guard let task = try facts.state.task(entry.task), task.goal == .run, !task.status.state.isTerminal,
                 try !facts.state.serviceSizes(of: task.app).isEmpty
             else { return nil }
+            // Finding `resize_failed`: a container still has its old limits.
             return Finding(
                 "resize_failed", .app(task.app, service: task.service),
                 "the container of \(task.shownName) still has its old limits: \(entry.reason)", severity: .warning,

@@ -29,6 +29,7 @@ extension Why {
             report.findings.append(Finding(reason, object, severity: job.state == .failed ? .error : .note))
         }
         // A job that finds no node has had its turn.
+        // Finding `job_queued`: a job waits for other jobs.
         report.findings += try await backend.state.read { state -> [WhyView.Item] in
             try state.job(id)?.state == .queued ? Self.turn(of: id, priority: job.spec.priority, state) : []
         }.compactMap { item in

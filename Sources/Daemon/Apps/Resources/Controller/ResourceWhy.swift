@@ -31,6 +31,7 @@ extension WhySubject {
             ? "is being deleted" : resource.status == nil ? "has no status yet" : "has a status"
         subject.summary = "\(resource.title) \(state) and owns \(plural(apps.count, "app"))"
         if resource.deletedAt != nil, !resource.finalizers.isEmpty {
+            // Finding `resource_finalizing`, `resource_not_ready`: a custom resource waits for its operator.
             subject.findings.append(
                 Finding(
                     "resource_finalizing", subject.object,

@@ -25,6 +25,7 @@ package enum ResourceRecords {
     /// The content of a large change, whose record in `changes` is empty. Few are kept, to save space.
     static let largeChanges: RecordType<ResourceChangeKey, JSONValue> = RecordType(
         "resource_large_change", coding: .document, limits: RecordLimits(keepNewest: 64))
+    /// The owner of an app.
     package static let apps: RecordType<ObjectKey, OwnedApp> = RecordType(
         "resource_app", coding: .snakeCase)
     /// Rewritten whenever an existing resource or app gets an owner.

@@ -79,6 +79,7 @@ extension Grants {
             let report: GrantView = try self.report(on: try work.item(in: view, cache), in: view)
             guard report.state == .paused, let reason: Reason = report.reason else { return nil }
             // The alert `grant_ended` reports it for the cluster.
+            // Finding `work_paused`: the user who stored a schedule or backup has lost the permissions for it.
             return Finding(
                 reason, Finding.Object(work.kind == .backup ? "volume" : "schedule", work.key), code: "work_paused",
                 about: "\(report.kind) \(work.key.name)", severity: .note, affects: owners.map { .app($0.app) })

@@ -4,7 +4,7 @@ package import Store
 
 /// The progress of the automatic updates of one service. A new leader continues from it.
 package struct UpdateRecord: Hashable, Codable, Sendable {
-    /// By app and service.
+    /// By app and service: the last check for a newer image.
     package static let records: RecordType<ObjectPart, UpdateRecord> = RecordType(
         "auto_update", coding: .snakeCase)
 

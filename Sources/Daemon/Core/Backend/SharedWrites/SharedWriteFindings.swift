@@ -40,6 +40,7 @@ extension WriterConflict {
         let namespace: String = server.app.namespace
         let service: Finding.Object = .app(server.app, service: server.service)
         guard isPresent else {
+            // Finding `database_writers_possible`, `database_writers`: servers share a database's files.
             return Finding(
                 "database_writers_possible", service,
                 "autoscaling or the update order asks for a second server on \(object)", severity: .warning,

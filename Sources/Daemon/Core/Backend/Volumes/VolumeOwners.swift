@@ -7,6 +7,7 @@ package import Store
 
 /// Why a volume exists. Its name cannot tell: a user, an image and two Compose projects can all arrive at `shop-db-data`.
 package struct VolumeOrigin: Codable, Hashable, Sendable {
+    /// The project that owns a volume.
     static let records: RecordType<ObjectKey, VolumeOrigin> = RecordType(
         "volume_origin", coding: .snakeCase, owner: { .volume($0) })
 

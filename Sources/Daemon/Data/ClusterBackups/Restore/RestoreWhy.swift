@@ -16,6 +16,7 @@ extension FindingFeature {
                 let apps: [ObjectKey] = try scope.apps ?? view.apps(namespace: scope.namespace).map(\.key)
                 let waiting: [Finding] = try apps.compactMap { app in
                     try view.restoreWait(of: app).map { reason in
+                        // Finding `restore_waiting`: an app or a volume waits for its data.
                         var finding = Finding(reason, .app(app), code: "restore_waiting", severity: .note)
                         finding.replaces = ["app_stopped"]
                         return finding

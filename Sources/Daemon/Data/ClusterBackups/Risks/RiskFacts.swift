@@ -212,6 +212,7 @@ struct RiskFacts: Sendable {
         guard alive.count * 2 > voters.count, let first = alive.first, lostQuorum(of: voters, dying: [first]) != nil
         else { return nil }
         let down: [String] = voters.filter { !nodes.contains($0) }.sorted()
+        // Finding `too_few_voters`: the cluster has several nodes, but loses its quorum with one.
         return RiskReport.Warning(
             down.isEmpty ? "too_few_voters" : "quorum_at_risk",
             "if \(alive.map { "`\($0)`" }.joined(separator: " or ")) dies, the cluster loses its quorum: changes and the "

@@ -49,6 +49,7 @@ package enum RiskRoutes {
             guard let first: DataRisk = risks.first else { return others }
             let names: String = risks.prefix(5).map(\.subject).joined(separator: ", ")
             let rest: String = risks.count > 5 ? " and \(risks.count - 5) more" : ""
+            // Finding `no_backup`: data has no backup, or the backups leave out a host path.
             return [
                 Finding(
                     "no_backup", Finding.Object("backups", name: ""),
@@ -59,6 +60,7 @@ package enum RiskRoutes {
     }
 
     private static let showCode: FixAction = FixAction(.showRecoveryCode)
+    // Finding `recovery_code_unconfirmed`: no admin has confirmed the recovery code of the backups.
     private static let unconfirmedCode: RiskReport.Warning = RiskReport.Warning(
         "recovery_code_unconfirmed",
         "the recovery code is not confirmed, and without it no backup can be restored on a new cluster",

@@ -70,6 +70,7 @@ extension Database {
         return replicas.compactMap { (replica: Replica) -> Finding? in
             guard replica.nodeState == .drained, !replica.isStopping, let task = replica.task, let node = replica.node
             else { return nil }
+            // Finding `database_handover`: a database's task is still on a drained node.
             var finding = Finding(
                 reason, Finding.Object("task", key(task.raw)), code: "database_handover",
                 about: "task \(task) of app \(service.app.name)", severity: .note, affects: [.node(node)])

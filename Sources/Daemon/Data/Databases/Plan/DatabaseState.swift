@@ -19,7 +19,7 @@ package struct DatabaseState: Hashable, Codable, Sendable {
         package var replica: Int?
     }
 
-    /// By the name of the data volumes, with the placeholder for the replica.
+    /// Lease holder and backup settings, by the name of the data volumes with the placeholder for the replica.
     package static let records: RecordType<ObjectKey, DatabaseState> = RecordType(
         "database", coding: .snakeCase)
 

@@ -34,6 +34,7 @@ package enum Installations {
             case .copying: doing = "is being copied to node `\(volume.node)` from another node"
             case .failed: doing = "has failed"
             }
+            // Finding `model_incomplete`: the weights are not completely installed.
             return Finding(
                 volume.reason ?? Reason(.waiting, doing),
                 Finding.Object("model", namespace: model.namespace, name: model.name),

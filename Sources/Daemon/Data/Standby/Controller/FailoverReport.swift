@@ -40,6 +40,7 @@ extension StateView {
                 let action = FixAction(.volumeRestore, copy, options: [("from", file.path)], needsInput: true)
                 return "to read that backup: \(action)"
             }
+            // Finding `failed_over`: a volume standby has taken over.
             return Finding(
                 Reason(.replaced, message, advice: Hint.joined([restore, hint])),
                 Finding.Object("volume", standby.volume), code: "failed_over", severity: .note,

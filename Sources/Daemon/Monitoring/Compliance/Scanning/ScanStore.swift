@@ -7,6 +7,7 @@ internal import Store
 
 /// Keeps the scanner's settings and results in feature records.
 struct ScanStore: Sendable {
+    /// The findings of the last scan.
     static let findings: RecordType<ScopedName, [ScanFinding]> = RecordType(
         "image_findings", coding: .snakeCase, owner: { .record(ScanRecord.records.id($0)) })
     static let notSetUp: Problem = Problem(

@@ -44,7 +44,7 @@ struct GraphQLError: Error {
     }
 }
 
-/// The limits of one request. They are listed in docs/reference/graphql.md.
+/// The limits of one request. They are listed in docs/reference/api.md.
 enum QueryLimits {
     static let bytesMax: Int = 64 << 10
     /// Levels of fields. The introspection query of common clients has up to 15.

@@ -8,6 +8,9 @@ internal import NIOCore
 
 /// `POST /api/k8s/proxy`. It calls other routes as its caller, so those authorize and audit the request.
 struct KubernetesProxy {
+    /// Takes `{method, path, body}`. An operator can also delete a deployment, and set its `spec.replicas`. A pod is a
+    /// task, and a deployment an app. `kubectl` cannot use these paths. The `fieldSelector` of lists supports
+    /// `metadata.name`, `metadata.namespace`, `spec.nodeName` and `status.phase`.
     static let endpoint: Endpoint<RawBody, RawBody> = Endpoint(
         .post, "/api/k8s/proxy", access: .read(.status), group: .events,
         summary: "Translate a request to the Kubernetes API", bodyType: "application/json",

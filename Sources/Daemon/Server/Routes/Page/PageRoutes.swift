@@ -95,6 +95,8 @@ private enum PageAPI {
         .get, "/page/enter/{code}", access: .public, group: nil, summary: "Log in with a link", statuses: [303])
     static let file = Endpoint<NoBody, RawBody>(
         .get, "/page/{name...}", access: .public, group: nil, summary: "Get a file of the web UI", replyType: "*/*")
+    /// Needs the header `X-Hivemind-Page`, and returns a key in it. Requests send that key with the cookie, because
+    /// browsers send cookies to every port of a host. A login lasts 12 hours, and ends with its token.
     static let logIn = Endpoint<PageLoginRequest, NoBody>(
         .post, "/page/login", access: .public, group: nil, summary: "Log in with a token", statuses: [204])
     static let logOut = Endpoint<NoBody, NoBody>(

@@ -24,6 +24,7 @@ enum HelmCall: NodeCall {
 
 /// Stores each release in one record, and the encrypted content of each revision in another.
 struct HelmRecords: Sendable {
+    /// History, objects and lock.
     static let releases: RecordType<ObjectKey, HelmRelease> = RecordType(
         "helm_release", coding: .snakeCase)
     /// By release and number. The content is the sealed part.

@@ -28,6 +28,7 @@ enum DependencyDown {
                 finding.causedBy = .anything(about: target.object(service: row.name))
                 findings.append(finding)
                 guard row.replicas == 0, !row.spec.isGlobal, !target.isStopped else { continue }
+                // Finding `scaled_to_zero`: a service that the app needs has 0 replicas.
                 findings.append(
                     Finding(
                         "scaled_to_zero", target.object(service: row.name), "is scaled to 0 replicas",

@@ -4,7 +4,7 @@ internal import Model
 internal import Orchestrator
 internal import Store
 
-/// Reports a device that has disappeared while a task holds it.
+/// Finding `device_gone`: a device has disappeared while a task holds it.
 enum GoneDevices {
     static func find(_ facts: Facts) throws -> [Finding] {
         try facts.state.goneDevices().map { (held: HeldDevice) -> Finding in

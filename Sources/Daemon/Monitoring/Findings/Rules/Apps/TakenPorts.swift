@@ -4,7 +4,7 @@ internal import Model
 internal import Orchestrator
 internal import Store
 
-/// Reports a published port that another program on a node uses.
+/// Finding `port_in_use`: another program on a node uses a published port.
 enum TakenPorts {
     static func find(_ facts: Facts) throws -> [Finding] {
         let taken: [(node: String, port: PublishedPort)] = facts.nodes.flatMap { node in

@@ -4,9 +4,11 @@ package import Model
 internal import Orchestrator
 package import Store
 
-/// Reports what the nodes say of tasks that are not ready. Replicas with the same cause share a finding.
+/// A task crashes, cannot start or is unhealthy, and no other rule knows more. Replicas with the same cause share a
+/// finding.
 package enum TaskFaults {
     package static let code: String = "task_failing"
+    // Finding `task_failed_earlier`: a task that runs again failed within the last hour.
     package static let earlierCode: String = "task_failed_earlier"
     /// How long the failure of a task that runs again is still shown.
     private static let earlierMilliseconds: Int64 = 3_600_000

@@ -5,7 +5,7 @@ internal import Orchestrator
 internal import Raft
 internal import Store
 
-/// Counts the voters that respond. Without a quorum the state cannot record a failure, so live answers win over it.
+/// A majority of the voters does not respond. The state cannot record that, so live answers win over it.
 enum Quorum {
     static func find(_ facts: Facts) throws -> [Finding] {
         let membership = try facts.state.meta().configuration.membership

@@ -6,7 +6,8 @@ internal import Orchestrator
 internal import Store
 internal import TaskInspection
 
-/// A health check fails for a reason that more time does not change. It needs no observation.
+/// A health check cannot run, has the wrong path or port, takes too long, or ends the container before it listens. It
+/// needs no observation.
 enum HealthCheckRule {
     /// A program that starts may answer slowly, or with 404.
     private static let patienceMilliseconds: Int64 = 10_000

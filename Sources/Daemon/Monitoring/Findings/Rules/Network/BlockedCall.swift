@@ -36,6 +36,7 @@ struct BlockedCall {
         let service: String = ReleaseCommand.service(ofTask: task.service) ?? task.service
         guard let row = services.first(where: { $0.app == task.app && $0.name == service }) else { return nil }
         let (caller, port): (Reachability.Member, HostPort) = (Reachability.Member(row), call.seen.port)
+        // Finding `call_blocked`: a network policy, or the isolation of a project or namespace, blocks calls.
         var finding: Finding = Finding(
             "call_blocked", facts.object(of: task), "", evidence: [RefusedCall.refusals(call, facts)])
         var (blocks, target): ([Block], String) = ([], "\(call.seen.destination)")

@@ -56,6 +56,7 @@ enum FailingRequests {
             facts.now - burst[4].at < Facts.recentMilliseconds, burst.allSatisfy({ $0.target == burst[0].target }),
             requests.allSatisfy({ [301, 302, 303, 307, 308].contains($0.status) })
         else { return nil }
+        // Finding `redirect_loop`: the app seems to redirect to HTTPS, which the proxy already provides.
         return Finding(
             "redirect_loop", facts.object(of: task),
             "the app redirects \(route.name) in a loop, because it sees plain HTTP behind the proxy",

@@ -4,7 +4,8 @@ internal import Model
 internal import Orchestrator
 internal import Store
 
-/// The kernel refused calls of a task. The state and the callee's sockets give the cause, so a fix ends the finding at once.
+/// A task calls a port on which nothing listens. The state and the callee's sockets give the cause, so a fix ends the
+/// finding at once.
 enum RefusedCall {
     /// The refused calls of one service to one port of another service, or of an address outside the cluster.
     struct Call {
@@ -15,6 +16,7 @@ enum RefusedCall {
         var log: [String] = []
     }
 
+    // Finding `callee_down`: the app calls a service that has no ready replica.
     static let calleeDownCode: String = "callee_down"
 
     private static let errorWords: [String] = [

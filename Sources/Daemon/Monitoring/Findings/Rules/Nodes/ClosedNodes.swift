@@ -5,6 +5,7 @@ internal import Orchestrator
 internal import Store
 
 /// Reports cordoned and drained nodes, and why each task is still on a drained one. `node drain` follows these.
+/// Finding `node_cordoned`, `node_drained`: the node accepts no new tasks.
 package enum ClosedNodes {
     package static let taskCode: String = "task_stays"
     /// For a one-shot task, not a job, that stays until it finishes.
