@@ -2,7 +2,7 @@
 package import BaseText
 package import Model
 
-// The bodies of the calls from a cluster to its hub: docs/reference/fleet-protocol.md.
+// The bodies of the calls from a cluster to its hub: docs/guides/hub.md.
 // Use `JSON.encodeExact` and `JSON.decodeExact`: the keys are spelled out, because converting them is slow.
 // A field is optional wherever the receiver can work without it, so that both sides can be upgraded separately.
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 
-/// The target of the cluster's backups, and the layout below it. See docs/reference/backup-layout.md.
+/// The target of the cluster's backups, and the layout below it. See docs/guides/backup-and-recovery.md.
 public struct ClusterTarget: Hashable, Codable, Sendable, CustomStringConvertible {
     /// The restic repository with the state and the images.
     public static let statePath: String = "cluster"

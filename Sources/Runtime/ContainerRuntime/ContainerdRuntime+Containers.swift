@@ -175,7 +175,9 @@ extension ContainerdRuntime {
 
     /// Makes snapshot and container record. The first container of an image has to look into it for its users, and so
     /// does one with another program or a fresh volume; all others need not wait for the snapshot.
-    private func makeRecord(_ container: ContainerSpec, image: UnpackedImage, program: ProgramCheck) async throws -> [Containerd_Types_Mount] {
+    private func makeRecord(_ container: ContainerSpec, image: UnpackedImage, program: ProgramCheck) async throws
+        -> [Containerd_Types_Mount]
+    {
         // As with a bind mount, the copied files take the place of those in the image.
         let delivered = FileDelivery.all(of: container).map(\.directory)
         let seeds = container.mounts.compactMap { mount -> ImageRoot.Seed? in

@@ -109,7 +109,9 @@ extension StateView {
     public func addressBook() throws -> AddressBook {
         var book = AddressBook([:])
         var addresses: [NodeID: String] = [:]
-        for row in try db.rows("SELECT id, address FROM nodes") { addresses[NodeID(row.text("id"))] = row.text("address") }
+        for row in try db.rows("SELECT id, address FROM nodes") {
+            addresses[NodeID(row.text("id"))] = row.text("address")
+        }
         for record in try list(NodeAddresses.records) {
             guard let address = addresses[record.key] else { continue }
             book.records[record.key] = record.value

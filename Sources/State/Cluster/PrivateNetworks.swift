@@ -29,14 +29,18 @@ extension AddressBook {
     public func impliedPath(from own: NodeID, to other: NodeID) -> PrivatePath? {
         guard own != other, records[own]?.networks != nil || records[other]?.networks != nil else { return nil }
         guard own < other else {
-            return impliedPath(from: other, to: own).map { PrivatePath(node: other, local: $0.remote, remote: $0.local) }
+            return impliedPath(from: other, to: own).map {
+                PrivatePath(node: other, local: $0.remote, remote: $0.local)
+            }
         }
         let theirs: [PrivatePath] = networks(of: other)
         for here in networks(of: own) {
             for there in theirs where here.node == there.node && here.remote == there.remote {
                 let path = PrivatePath(node: other, local: here.local, remote: there.local)
                 let back = PrivatePath(node: own, local: there.local, remote: here.local)
-                let count: Int = [clusterAddresses[own] == path.local, clusterAddresses[other] == path.remote].count { $0 }
+                let count: Int = [clusterAddresses[own] == path.local, clusterAddresses[other] == path.remote].count {
+                    $0
+                }
                 let hasFailed: Bool =
                     records[own]?.failed?.contains(path) == true || records[other]?.failed?.contains(back) == true
                 if !hasFailed, Self.isShortcut(path.local, path.remote, clusterAddresses: count) { return path }

@@ -63,7 +63,9 @@ extension Clusters {
                         let count = places.filter { $0 == node.name }.count
                         let added = try await node.footprint().added(since: clean[node.name] ?? Footprint())
                         let shims = added.filter { $0.hasPrefix("process ") && $0.contains("shim") }
-                        guard (min(count, 1)...count).contains(shims.count) else { throw TestFailure("\(node.name): \(count) tasks, \(shims)") }
+                        guard (min(count, 1)...count).contains(shims.count) else {
+                            throw TestFailure("\(node.name): \(count) tasks, \(shims)")
+                        }
                         for kind in ["link ", "container ", "task ", "snapshot "] {
                             let found = added.filter { $0.hasPrefix(kind) }
                             guard found.count == count else {

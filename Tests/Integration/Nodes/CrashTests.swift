@@ -112,7 +112,9 @@ extension BlackBox {
                     guard found.count == count else { throw TestFailure("\(count) tasks but \(found)") }
                 }
                 let shims = added.filter { $0.hasPrefix("process ") && $0.contains("shim") }
-                guard (min(count, 1)...count).contains(shims.count) else { throw TestFailure("\(count) tasks but \(shims)") }
+                guard (min(count, 1)...count).contains(shims.count) else {
+                    throw TestFailure("\(count) tasks but \(shims)")
+                }
                 return true
             }
         }

@@ -71,7 +71,7 @@ TESTED_BY = {
     "Tests/VM": "operations/vm",
     "Tests/Verbs": "verbs",
     "README.md": "operations/manual",
-    "docs/how-to": "operations/manual",
+    "docs/guides": "operations/manual",
     "docs/tutorials": "operations/manual",
     "examples": "operations/apps operations/manual",
     "packaging": "nodes/maintenance operations/clusters",

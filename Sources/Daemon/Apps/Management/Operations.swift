@@ -195,7 +195,9 @@ package final class Operations: Sendable {
             for id in serving { replies[id] = .current }
         } else {
             let call: ReleaseCall = .servesState(index)
-            for case (let node, .success(let answer)) in await backend.calls.answers(to: call, of: open, deadline: .seconds(2)) {
+            for case (let node, .success(let answer)) in await backend.calls.answers(
+                to: call, of: open, deadline: .seconds(2))
+            {
                 replies[node.id] = answer.isServing ? .current : .behind
             }
         }

@@ -88,7 +88,8 @@ struct JoinTrial: Sendable {
     /// Whether some node reaches this machine at its cluster address, even if all have a private network.
     func isReachedAtClusterAddress() async -> Bool {
         await listening { (nonce: [UInt8], _: NodeEndpoint, ports: [Int]) async throws(Stop) -> Outcome in
-            let round: Round = try await perform(known.testedNodes.map { Attempt(node: $0) }, nonce, ports, within: Self.knockLimit)
+            let round: Round = try await perform(
+                known.testedNodes.map { Attempt(node: $0) }, nonce, ports, within: Self.knockLimit)
             return Outcome(isReached: round.knocks.values.contains { $0.closed.isEmpty })
         }.isReached
     }
@@ -115,7 +116,9 @@ struct JoinTrial: Sendable {
         return outcome
     }
 
-    private func perform(_ attempts: [Attempt], _ nonce: [UInt8], _ ports: [Int], within limit: Duration) async throws(Stop) -> Round {
+    private func perform(_ attempts: [Attempt], _ nonce: [UInt8], _ ports: [Int], within limit: Duration)
+        async throws(Stop) -> Round
+    {
         var question: PreflightQuestion = preflight.question
         let usual = KnockCall(address: own.address, ports: ports, nonce: Hexadecimal.text(nonce))
         question.knock = usual
@@ -147,7 +150,8 @@ struct JoinTrial: Sendable {
     /// The MTU that the cluster would have with this machine. Nil if its nodes are too old to agree on one.
     private func mtu(from local: IPv4Address) -> Int? { known.mtu.map { min($0, own.mtu(using: [local]) ?? $0) } }
 
-    private func knock(_ attempts: [Attempt], _ nonce: [UInt8], within limit: Duration) async throws -> [String: Knocks] {
+    private func knock(_ attempts: [Attempt], _ nonce: [UInt8], within limit: Duration) async throws -> [String: Knocks]
+    {
         try await withThrowingTaskGroup(of: [String: Knocks].self) { group in
             for (local, attempts) in Dictionary(grouping: attempts, by: { $0.way?.local ?? own.local[0] }) {
                 group.addTask {

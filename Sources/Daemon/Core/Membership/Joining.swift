@@ -12,7 +12,8 @@ package struct Joining: Sendable {
     static let attemptLimits = HTTPLimits(
         connect: .seconds(3), total: .seconds(15), stall: .seconds(15), bodyBytesMax: 1 << 20)
     /// An admission cannot be repeated, so the machine waits for a busy cluster.
-    private static let answerLimits: HTTPLimits = HTTPLimits(connect: .seconds(10), total: .seconds(55), stall: nil, bodyBytesMax: 1 << 20)
+    private static let answerLimits: HTTPLimits = HTTPLimits(
+        connect: .seconds(10), total: .seconds(55), stall: nil, bodyBytesMax: 1 << 20)
 
     package static let patience = Duration.seconds(8)
     /// For a cluster that answers, but is too busy.
@@ -93,7 +94,9 @@ package struct Joining: Sendable {
         }
     }
 
-    private func attempt(_ path: String, _ question: [UInt8], at addresses: [String], _ faults: inout [String], _ isBusy: inout Bool)
+    private func attempt(
+        _ path: String, _ question: [UInt8], at addresses: [String], _ faults: inout [String], _ isBusy: inout Bool
+    )
         async throws -> (body: Data, address: String)?
     {
         for address in addresses {

@@ -310,7 +310,8 @@ package final class NodeFollower: Service {
                 nodes: try view.nodes(),
                 removed: Set(try view.removedNodes().map(\.member)).union(membership.removed), membership: membership,
                 formerCluster: meta.previousClusterID.isEmpty ? nil : meta.previousClusterID,
-                isSucceeding: meta.isSucceeding, settings: try view.settings(), remotes: try view.remoteNodes(of: own, in: book),
+                isSucceeding: meta.isSucceeding, settings: try view.settings(),
+                remotes: try view.remoteNodes(of: own, in: book),
                 addresses: book, index: meta.appliedIndex)
         }
     }
@@ -360,7 +361,8 @@ package final class NodeFollower: Service {
                     .report(
                         NodeReport(
                             node: own, certificate: showsCertificate ? certificate : nil,
-                            inForce: index, served: min(index, proxy.withLock { $0 }.index()), hasIPv6: hasIPv6 ? true : nil,
+                            inForce: index, served: min(index, proxy.withLock { $0 }.index()),
+                            hasIPv6: hasIPv6 ? true : nil,
                             now: WallClock.system, skew: skew == 0 ? nil : skew, roundTrip: roundTrip)),
                     deadline: Self.reportInterval * 2)
                 roundTrip = Clock.monotonic() - begun

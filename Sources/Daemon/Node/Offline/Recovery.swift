@@ -45,7 +45,7 @@ public struct RecoveryReport: Encodable, Sendable {
 ///
 /// What it does is what no running cluster may do: it decides alone. Everything the survivor holds is kept, committed or
 /// not; what only the lost ones held is lost. The new cluster has a new id and a term far above the old one's, so that
-/// nobody of the old cluster is ever listened to. See docs/how-to/quorum-loss.md.
+/// nobody of the old cluster is ever listened to. See docs/guides/backup-and-recovery.md.
 public enum Recovery {
     /// Added to the term: no member of the old cluster can have got there.
     static let termStep: UInt64 = 1_000

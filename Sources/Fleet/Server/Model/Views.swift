@@ -3,7 +3,7 @@ package import BaseText
 package import FleetProtocol
 package import Model
 
-// The replies of the hub's admin API: docs/reference/fleet.md.
+// The replies of the hub's admin API: docs/guides/hub.md.
 
 package struct Items<Item: Codable & Sendable>: Codable, Sendable {
     package var items: [Item]

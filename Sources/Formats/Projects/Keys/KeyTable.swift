@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What becomes of keys whose value makes no difference to that. `docs/reference/compose.md` shows it.
+/// What becomes of keys whose value makes no difference to that. `docs/reference/compose-keys.md` shows it.
 enum KeyTable {
     /// Of a service: what becomes of them depends on what they say.
     static let weighed: Set<String> = [
@@ -48,7 +48,7 @@ enum KeyTable {
         "cpu_rt_runtime": (.changed, "real-time CPU scheduling is not supported"),
         "credential_spec": (.ignored, "has no effect on Linux"),
         "develop": (.ignored, "applies only to `docker compose watch`"),
-        "expose": (.ignored, "does not open or publish any port; only Traefik and nginx-proxy read it"),
+        "expose": (.ignored, "opens no port; a route without a port takes it from here"),
         "external_links": (.changed, "to reach another project, join one of its networks with `external: true`"),
         "gpus": (.changed, devices),
         "ipc": (.honoured, "a service that shares it runs next to the other service"),

@@ -146,8 +146,10 @@ extension ContainerdRuntime {
         switch code {
         case .failure(let error as RPCError) where error.code == .unknown:
             // runc's own words end with what went wrong.
-            let text: String = StartFailure.withoutArguments(StartFailure.inRuncWords(error.message, program: process.args.first ?? ""))
-            let why: String = String(text.split(separator: "process: ").last?.split(separator: "exec failed: ").last ?? "")
+            let text: String = StartFailure.withoutArguments(
+                StartFailure.inRuncWords(error.message, program: process.args.first ?? ""))
+            let why: String = String(
+                text.split(separator: "process: ").last?.split(separator: "exec failed: ").last ?? "")
             return ProbeResult(.failed, "cannot run the \(noun): \(why)", fault: .cannotRun)
         case .failure(let error): throw error
         case .success(0): return ProbeResult(.passed, said)

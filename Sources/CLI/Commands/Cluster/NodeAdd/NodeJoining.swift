@@ -24,7 +24,8 @@ struct NodeJoining: Sendable {
         var reported: [JoinFinding] = []
         for (index, address) in advertised.enumerated() where !advertised[..<index].contains(address) {
             request.advertise = address
-            let findings = try await machine.remote.call(ClusterAPI.checkJoin, body: request, timeout: .seconds(600)).value.findings
+            let findings = try await machine.remote.call(ClusterAPI.checkJoin, body: request, timeout: .seconds(600))
+                .value.findings
             if findings.isEmpty { return request }
             if reported.isEmpty { reported = findings }
             guard findings.contains(where: { [.address, .tcpIn].contains($0.check) }) else { break }
