@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help setup build debug test test-all test-extra test-bare unit simulate planted-bugs integration soak fuzz bench fmt check docs site video coverage protos \
-	demo demo-hops install install-hops package release audit vm-test apps-test model-test clean clean-cache
+	demo demo-hops install install-hops package release audit vm-test apps-test model-test arm64-test clean clean-cache
 
 # Generated code is formatted by its generator.
 SWIFT_FILES := git ls-files --cached --others --exclude-standard -z -- '*.swift' ':!Sources/Runtime/ContainerdAPI'
@@ -156,6 +156,13 @@ model-test: ## Install, serve, promote and remove a real model on three nodes (a
 	@scripts/setup test
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@scripts/model-test
+
+arm64-test: ## Run every verb under qemu-user, and join an emulated arm64 server to an x86-64 one (as root; slow)
+	@scripts/setup test vm arm64
+	@$(MAKE) --no-print-directory package ARCH=arm64
+	@scripts/build tests
+	@packaging/cross disks
+	@scripts/arm64-test
 
 clean: ## Remove .build and out; the build cache stays
 	rm -rf .build out
