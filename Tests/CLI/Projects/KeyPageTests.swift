@@ -29,8 +29,6 @@ import Testing
 
     private static let tail = """
 
-        If a service publishes no port, a route can take its port from `expose`.
-
         ## Values that differ
 
         `hivemind up` prints a note for each of these.
