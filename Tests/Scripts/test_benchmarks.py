@@ -62,15 +62,6 @@ class Readme(unittest.TestCase):
         self.assertEqual([found.line for found in figures.check(readme.replace("56.2", "50"), table)], [2])
         self.assertRaises(CheckError, list, figures.check("no markers", table))
 
-    def test_the_manual_shows_medians_without_aims(self):
-        table = document(figures.TABLE, "One run.\n\n" + tables.results(PRINTED, WANTED))
-        empty = "".join(document(name) for name in ("sizing", "peers", "changes", "origin"))
-        text = figures.manual(empty, table)
-        self.assertIn("| Write throughput, 64 clients | 4,000/s | etcd: 3,200/s | 1.25 |", text)
-        self.assertIn("| Daemon's RSS with 50 containers | 56.2 MB |", figures.split(text, "sizing")[1])
-        self.assertEqual(figures.split(text, "origin")[1].strip(), "One run.")
-        self.assertEqual([len(list(figures.check_manual(page, table))) for page in (text, empty)], [0, 1])
-
     def test_each_sentence_names_one_row_of_the_table(self):
         for title, _ in figures.FIELD.findall(" ".join(figures.SENTENCES)):
             self.assertEqual(sum(row.title.startswith(title) for row in tables.RESULTS), 1, title)

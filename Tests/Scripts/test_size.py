@@ -31,6 +31,13 @@ class SizeTests(unittest.TestCase):
         self.assertEqual(self.found(22), [])
         self.assertIn("1 bytes over its budget", self.found(21)[0])
 
+    def test_the_manual_counts_without_generated_pages_and_decisions(self):
+        pages = dict.fromkeys(["guides/a", "reference/cli/app", "decisions/0001-a"], "word " * size.MANUAL_WORDS_MAX)
+        files = {f"docs/{name}.md": text for name, text in pages.items()} | {size.BUDGET_FILE: "0"}
+        self.assertEqual(list(size.check(tree_of(self, files))), [])
+        (found,) = size.check(tree_of(self, files | {"docs/guides/b.md": "two more"}))
+        self.assertIn("2 words too long", str(found))
+
     def test_a_limit_that_is_no_number_is_an_error(self):
         with self.assertRaisesRegex(CheckError, "one number of bytes"):
             self.found("14 MB")

@@ -52,11 +52,9 @@ class OnServers(NewServers):
 
     def test_the_readme(self):
         reader = self.prepare("README.md", 1)
-        shutil.copytree(CHECKOUT / "examples/guestbook", reader.folder, dirs_exist_ok=True)
-        reader.follow(until="hivemind why")
-        reader.sh("""sed -i 's/^TITLE = .*/TITLE = os.environ["TITLE"]/' app.py""")
-        self.assertEqual(reader.run("hivemind up --build")[0], 8)
-        reader.follow(until="make demo")
+        shutil.copytree(CHECKOUT / "examples/guestbook", reader.folder / "examples/guestbook")
+        (reader.folder / "out").symlink_to(self.release)
+        reader.skip(until="cluster create").follow()
 
     def test_both_tutorials(self):
         self.follow_both(self.prepare(FIRST_APP, 3))

@@ -44,6 +44,6 @@ class Readme(PageTest):
         example = shutil.copytree(CHECKOUT / "examples/shop", reader.folder / "example")
         shutil.copy("/bin/busybox", example)
         reader.replace["/usr/lib/hivemind/example"] = example
-        reader.skip(until="/usr/lib/hivemind/example").follow()
+        reader.skip(until="/usr/lib/hivemind/example").follow(until="cluster create")
         self.assertEqual(reader.cluster.mirror.requests, [])
         self.assertEqual(reader.nodes[0].json("app", "ls")["items"], [])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Generates the performance figures of the README and the manual from the table that `make bench` writes."""
+"""Generates the performance figures of the README from the table that `make bench` writes."""
 
 import re
 import textwrap
@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from .tree import CheckError, Violation
 
-README, MANUAL = "README.md", "docs/explanation/performance.md"
+README = "README.md"
 DOCUMENT, TABLE = "Benchmarks/README.md", "benchmarks"
 # A field is {ROW|COLUMN}: the start of a row's title, and `ours`, `peer` or `ratio`. A sentence needs all of its rows.
 SENTENCES = [
@@ -19,11 +19,6 @@ SENTENCES = [
     "A route handles {Requests through a route|ratio} times as many requests as HAProxy with the same headers and log.",
     "The cluster state takes {Write throughput|ratio} times as many writes as etcd.",
 ]
-# The rows without a peer that the manual shows, by the start of their titles.
-LISTS = {
-    "sizing": ("Daemon's RSS", "CPU of an idle daemon"),
-    "changes": ("Replace a killed", "A database's node", "Daemon restart", "Failed deploys", "A new app's name"),
-}
 FIELD = re.compile(r"\{([^|}]+)\|(\w+)\}")
 
 
@@ -60,37 +55,12 @@ def summary(document: str) -> str:
         for sentence in SENTENCES
         if all(any(row[0].startswith(title) for row in rows) for title, _ in FIELD.findall(sentence))
     ]
-    text = " ".join(["**Performance.**", *sentences, f"See [all benchmarks and their machine]({MANUAL})."])
+    text = " ".join([*sentences, f"See [all benchmarks and their machine]({DOCUMENT})."])
     return textwrap.fill(text, 150, break_long_words=False, break_on_hyphens=False)
 
 
 def refreshed(readme: str, document: str) -> str:
     return replaced(readme, "figures", summary(document))
-
-
-def manual(text: str, document: str) -> str:
-    """The manual shows medians, without ranges and aims."""
-    table = split(document, TABLE)[1]
-    lines: dict[str, list[str]] = {name: ["| Benchmark | Result |", "|---|---|"] for name in LISTS}
-    lines["peers"] = ["| Benchmark | Hivemind | Other program | Ratio |", "|---|---|---|---|"]
-    for title, unit, _, ours, peer, ratio, _ in cells(table)[1:]:
-        unit = "/s" if unit == "1/s" else f" {unit}".rstrip()
-        name, _, theirs = peer.rpartition(": ")
-        if peer:
-            lines["peers"].append(
-                f"| {title} | {ours.split()[0]}{unit} | {name}: {theirs.split()[0]}{unit} | {ratio} |"
-            )
-        for name, titles in LISTS.items():
-            if title.startswith(titles):
-                lines[name].append(f"| {title} | {ours.split()[0]}{unit} |")
-    for name, rows in lines.items():
-        text = replaced(text, name, "\n".join(rows))
-    return replaced(text, "origin", table.partition("\n|")[0])
-
-
-def check_manual(text: str, document: str) -> Iterator[Violation]:
-    if manual(text, document) != text:
-        yield Violation(MANUAL, 1, f"the figures differ from the table in {DOCUMENT}; run `make docs`")
 
 
 def check(readme: str, document: str) -> Iterator[Violation]:
