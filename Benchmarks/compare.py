@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 # mypy: allow-untyped-calls
-"""Compares one node with Docker and Nomad. Start it as `Benchmarks/run aims`, `deploy` or `nomad`."""
+"""Compares one node with Docker and Nomad. Start it as `Benchmarks/run aims`, `checks`, `deploy` or `nomad`."""
 
 import contextlib
 import os
@@ -30,12 +30,14 @@ COMMAND = ["/bin/sh", "-c", "echo >/gate/fifo; exec sleep 100000"]
 @dataclass(frozen=True)
 class Hivemind:
     node: Node
+    apps: int = 1
 
     def start(self, count: int, volume: str, command: list[str]) -> None:
         source, target = volume.split(":")
-        service = {"name": "replica", "image": IMAGE, "replicas": count, "command": command, "entrypoint": []}
+        service = {"name": "replica", "image": IMAGE, "replicas": count // self.apps, "command": command, "entrypoint": []}
         service |= {"mounts": [{"type": "bind", "source": source, "target": target}], "stop_signal": "SIGKILL"}
-        self.node.call("PUT", "/v1/apps/replica", {"services": [service]})
+        for name in ["replica", *(f"replica{number}" for number in range(1, self.apps))]:
+            self.node.call("PUT", f"/v1/apps/{name}", {"services": [service]})
 
     def remove(self) -> None:
         self.node.call("DELETE", "/v1/apps/replica")
@@ -123,10 +125,14 @@ def measure_aims() -> None:
         start_replicas(ours)
         ours.node.running("replica", REPLICAS)
         our_totals, our_pss = read_pss()
+    with hivemind() as ours:
+        start_replicas(Hivemind(ours.node, REPLICAS // 2))
+        totals_of_apps, _ = read_pss()
     with peers.docker() as docker:
         start_replicas(docker)
         their_totals, their_pss = read_pss()
-        row(f"all processes with {REPLICAS} containers, PSS", "MB", our_totals, ("Docker", their_totals), aim="≤ 0.8 x")
+        row(f"all processes with {REPLICAS} containers, PSS", "MB", our_totals, ("Docker", their_totals), aim="≤ 0.5 x")
+        row("the same as apps of two replicas, PSS", "MB", totals_of_apps, ("Docker", their_totals), aim="≤ 0.5 x")
         for name, _ in (our_pss + their_pss).most_common():
             peer = ("Docker", megabytes(their_pss[name])) if their_pss[name] else None
             row(f"of that `{name}`", "MB", megabytes(our_pss[name]), peer)
@@ -134,9 +140,43 @@ def measure_aims() -> None:
             start_replicas(ours)
             ours.node.running("replica", REPLICAS)
             client, socket = f"{os.environ['BINARIES']}/hivemind", ["--socket", ours.node.socket]
-            compare_command(f"`ps` of {REPLICAS} containers", [client, "ps", *socket], docker.command("ps"), "≤ 0.7 x")
+            compare_command(f"`ps` of {REPLICAS} containers", [client, "ps", *socket], docker.command("ps"), "≤ 0.5 x")
             ours_exec = [client, "exec", *socket, "replica.1", "--", "true"]
-            compare_command("`exec` of `true`", ours_exec, docker.command("exec", "replica-1", "true"), "≤ 0.8 x")
+            compare_command("`exec` of `true`", ours_exec, docker.command("exec", "replica-1", "true"), "≤ 0.5 x")
+
+
+def busy_seconds() -> float:
+    """Of the whole machine, because each check starts processes that end before they can be read."""
+    ticks = [int(word) for word in Path("/proc/stat").read_text().split()[1:8]]
+    return (sum(ticks) - ticks[3] - ticks[4]) / os.sysconf("SC_CLK_TCK")
+
+
+def cost_of_checks() -> list[float]:
+    """Milliseconds of CPU time for each check. Each appends a byte to a file."""
+    costs, file = [], Path(GATE, "checks")
+    eventually("the first check", file.exists)
+    time.sleep(3)
+    for _ in range(3):
+        seconds, checks = busy_seconds(), file.stat().st_size
+        time.sleep(4)
+        costs.append(1000 * (busy_seconds() - seconds) / (file.stat().st_size - checks))
+    file.unlink()
+    return costs
+
+
+def measure_checks() -> None:
+    Path(GATE).mkdir(exist_ok=True)
+    check = "echo >>/gate/checks"
+    flags = ["--volume", f"{GATE}:/gate", "--health-cmd", check, "--health-interval", "1s"]
+    with hivemind("--min-healthy", "0s") as ours:
+        ours.node.run("deploy", "checked", "--image", IMAGE, "--replicas", "10", *flags)
+        our_costs = cost_of_checks()
+    with peers.docker() as docker:
+        for _ in range(10):
+            run(*docker.command("run", "-d", "--pull=never", *flags, IMAGE))
+        their_costs = cost_of_checks()
+        docker.remove()
+    row("CPU time of a command health check", "ms", our_costs, ("Docker", their_costs), aim="≤ 0.5 x")
 
 
 def measure_start() -> None:
@@ -179,11 +219,12 @@ def measure_deploy() -> None:
         ways = {"ours": partial(deploy, ours, counts[:]), "theirs": partial(run_detached, docker, counts[:])}
         seconds = in_turns(ways, STARTS)
     peer = ("Docker, four in parallel", seconds["theirs"])
-    row(f"`deploy` of {REPLICAS} replicas, until the command returns", "s", seconds["ours"], peer, aim="≤ 0.4 x")
+    row(f"`deploy` of {REPLICAS} replicas, until the command returns", "s", seconds["ours"], peer, aim="≤ 0.35 x")
 
 
 PARTS: dict[str, tuple[Callable[[], None], list[str]]] = {
     "aims": (measure_aims, ["dockerd"]),
+    "checks": (measure_checks, ["dockerd"]),
     "deploy": (measure_deploy, ["dockerd"]),
     "nomad": (measure_start, ["dockerd", "nomad"]),
 }

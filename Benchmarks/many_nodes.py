@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 # mypy: allow-untyped-calls
-"""Measures how the costs of a cluster grow with its nodes. Start it as `Benchmarks/run hundred-nodes`."""
+"""Measures how the costs of a cluster grow with its nodes. Start it as `Benchmarks/run hundred-nodes` or `node-counts`."""
 
 import contextlib
 import os
@@ -17,7 +17,7 @@ from typing import Any
 
 from measuring import BINARIES, DIRECTORY, IMAGE, Node, begin_table, eventually, program, row, run
 
-SIZES = [int(word) for word in os.environ.get("SIZES", "10 30 100").split()]
+SIZES = [int(word) for word in os.environ.get("SIZES", "20 100").split()]
 IDLE_SECONDS = float(os.environ.get("IDLE_SECONDS", "10"))
 DEPLOYS = int(os.environ.get("UPDATES", "1"))
 TASKS_PER_NODE = 50
@@ -31,12 +31,13 @@ PATIENCE = 600
 FAILURE_WINDOW_SECONDS = 30
 
 
-def address(number: int) -> str:
-    return f"198.18.100.{number}"
+def address(number: int, network: int = 0) -> str:
+    """The first network is public, and the second private."""
+    return f"{('198.18.100', '10.9.0')[network]}.{number}"
 
 
-def mac(number: int) -> str:
-    return f"02:00:00:00:00:{number:02x}"
+def mac(number: int, network: int) -> str:
+    return f"02:00:00:00:0{network}:{number:02x}"
 
 
 def ip(commands: list[str], *options: str) -> None:
@@ -46,22 +47,22 @@ def ip(commands: list[str], *options: str) -> None:
 class Machine(Node):
     """A daemon with the simulated runtime, in a network namespace of its own."""
 
-    def __init__(self, number: int, size: int, stack: contextlib.ExitStack) -> None:
+    def __init__(self, number: int, size: int, networks: int, stack: contextlib.ExitStack) -> None:
         self.name, self.address = f"node{number}", address(number)
         self.port = f"{BRIDGE}{size}-{number}"
-        ip(
-            [
-                f"netns add {self.port}",
-                f"link add {self.port} type veth peer name eth0 address {mac(number)} netns {self.port}",
-                f"link set {self.port} master {BRIDGE} addrgenmode none up",
-            ]
-        )
-        stack.callback(ip, [f"link delete {self.port}", f"netns delete {self.port}"])
-        setup = [f"address add {self.address}/24 dev eth0", "link set eth0 addrgenmode none"]
-        setup += ["link set eth0 up", "link set lo up"]
-        # All namespaces share the kernel's limit of 1,024 learned neighbours. Permanent ones do not count.
-        setup += [f"neighbor add {address(other)} lladdr {mac(other)} dev eth0" for other in range(1, size + 1)]
-        ip(setup, "-n", self.port)
+        ip([f"netns add {self.port}"])
+        stack.callback(ip, [f"netns delete {self.port}"])
+        for network in range(networks):
+            port, own = self.port + "p" * network, f"eth{network}"
+            pair = f"link add {port} type veth peer name {own} address {mac(number, network)} netns {self.port}"
+            ip([pair, f"link set {port} master {BRIDGE}{network} addrgenmode none up"])
+            stack.callback(ip, [f"link delete {port}"])
+            setup = [f"address add {address(number, network)}/24 dev {own}", f"link set {own} addrgenmode none"]
+            setup += [f"link set {own} up", "link set lo up"]
+            # All namespaces share the kernel's limit of 1,024 learned neighbours. Permanent ones do not count.
+            for other in range(1, size + 1):
+                setup.append(f"neighbor add {address(other, network)} lladdr {mac(other, network)} dev {own}")
+            ip(setup, "-n", self.port)
         data, socket = f"{DIRECTORY}/{self.port}", f"{DIRECTORY}/{self.port}.sock"
         stack.callback(shutil.rmtree, data, ignore_errors=True)
         words = ["nsenter", f"--net=/run/netns/{self.port}", f"{BINARIES}/hivemind", "daemon", "--data-dir", data]
@@ -120,30 +121,28 @@ class Machine(Node):
     def connections(self) -> int:
         return sum(line.split()[3] == "01" for line in Path(f"/proc/{self.process.pid}/net/tcp").open())
 
+    def opened(self) -> int:
+        """The TCP connections that it has opened or accepted so far."""
+        lines = Path(f"/proc/{self.process.pid}/net/snmp").read_text().splitlines()
+        counters = [line.split() for line in lines if line.startswith("Tcp:")][1]
+        return int(counters[5]) + int(counters[6])
+
     def log(self) -> str:
         return Path(f"{DIRECTORY}/{self.port}.log").read_text()
 
 
 class Cluster:
-    def __init__(self, machines: list[Machine]) -> None:
-        self.size, self.machines = len(machines), machines
+    def __init__(self, machines: list[Machine], spare: Machine) -> None:
+        self.size, self.machines, self.spare = len(machines), machines, spare
         self.lost: list[Machine] = []
         first = machines[0]
-        cluster = first.call("POST", "/v1/cluster/init", {"advertise": first.address})["id"]
-        eventually("the first node leads", partial(first.is_in, cluster))
-        token = first.call("POST", "/v1/cluster/tokens", {"uses": self.size})["token"]
-
-        def join(machine: Machine) -> None:
-            request = ("POST", "/v1/cluster/join", {"token": token, "advertise": machine.address})
-            # On busy CPUs, the network checks of a join can time out.
-            if not any(machine.exchange(*request)[0] < 300 for _ in range(3)):
-                machine.call(*request)
-            eventually(f"{machine.name} has joined", partial(machine.is_in, cluster), PATIENCE, pause=0.1)
-
+        self.id = first.call("POST", "/v1/cluster/init", {"advertise": first.address})["id"]
+        eventually("the first node leads", partial(first.is_in, self.id))
+        self.token = first.call("POST", "/v1/cluster/tokens", {"uses": self.size + 1})["token"]
         for machine in machines[1:MEMBERS]:
-            join(machine)
+            self.join(machine)
         with ThreadPoolExecutor(4) as joins:
-            list(joins.map(join, machines[MEMBERS:]))
+            list(joins.map(self.join, machines[MEMBERS:]))
         # A node counts as silent until its first report.
         eventually("all nodes report", partial(first.has_items, "/v1/nodes", "ready", self.size), PATIENCE, pause=0.25)
         for machine in machines[MEMBERS:]:
@@ -151,6 +150,10 @@ class Cluster:
         self.log_starts = {machine: len(machine.log()) for machine in machines}
         # Clients call a voter that is not measured.
         self.client = machines[1]
+
+    def join(self, machine: Machine) -> None:
+        machine.call("POST", "/v1/cluster/join", {"token": self.token, "advertise": machine.address})
+        eventually(f"{machine.name} has joined", partial(machine.is_in, self.id), PATIENCE, pause=0.1)
 
     def report(self, what: str, unit: str, values: list[float], aim: str = "") -> None:
         row(f"{self.size} nodes: {what}", unit, values, aim=aim)
@@ -206,17 +209,18 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def cluster_of(size: int) -> Iterator[Cluster]:
+def cluster_of(size: int, networks: int = 1) -> Iterator[Cluster]:
     with contextlib.ExitStack() as stack:
-        ip([f"link add {BRIDGE} type bridge mcast_snooping 0", f"link set {BRIDGE} addrgenmode none up"])
-        stack.callback(ip, [f"link delete {BRIDGE}"])
-        machines = [Machine(number, size, stack) for number in range(1, size + 1)]
+        for bridge in [f"{BRIDGE}{network}" for network in range(networks)]:
+            ip([f"link add {bridge} type bridge mcast_snooping 0", f"link set {bridge} addrgenmode none up"])
+            stack.callback(ip, [f"link delete {bridge}"])
+        machines = [Machine(number, size + 1, networks, stack) for number in range(1, size + 2)]
         for machine in machines:
             # All end first. Otherwise the remaining ones would replace the tasks of each node that is removed.
             stack.callback(machine.process.kill)
             eventually(f"{machine.name} has started", machine.is_ready, PATIENCE)
         start = time.monotonic()
-        cluster = Cluster(machines)
+        cluster = Cluster(machines[:-1], machines[-1])
         cluster.report("form the cluster", "s", [time.monotonic() - start])
         yield cluster
 
@@ -362,9 +366,40 @@ def measure(size: int) -> None:
         report_false_alarms(cluster)
 
 
+def counts(size: int, networks: int) -> dict[str, int]:
+    with cluster_of(size, networks) as cluster:
+        client, spare = cluster.client, cluster.spare
+        before = client.opened()
+        cluster.deploy("small", 3)
+        found = {"connections of the node that takes a deploy": client.opened() - before}
+        before = client.get("/v1/cluster")["commit_index"]
+        cluster.join(spare)
+        eventually("the new node reports", partial(client.has_items, "/v1/nodes", "ready", size + 1), PATIENCE)
+        found["connections of a joining node"] = spare.opened()
+        found["writes of a join"] = client.get("/v1/cluster")["commit_index"] - before
+        query = "SELECT avg(length(value)) FROM feature_records WHERE kind = 'node_addresses'"
+        found["bytes of a node's address record"] = int(client.call("POST", "/v1/query", {"sql": query})["rows"][0][0])
+        peers = [len(node.get("private_peers", [])) for node in client.get("/v1/nodes")["items"]]
+        if set(peers) != {size * (networks - 1)}:
+            sys.exit(f"error: with {networks} networks, the nodes have so many private peers: {peers}")
+    for what, count in found.items():
+        row(f"{size} nodes: {what}, {('one network', 'two networks')[networks - 1]}", "", [count])
+    return found
+
+
+def compare_counts() -> None:
+    """A count that grew with the nodes would be five times as high. Retries and background work add a little."""
+    for networks in (1, 2):
+        small, large = (counts(size, networks) for size in (min(SIZES), max(SIZES)))
+        if grown := [what for what in small if large[what] > 1.5 * small[what] + 10]:
+            sys.exit(f"error: these counts grow with the cluster: {', '.join(grown)}")
+
+
 if __name__ == "__main__":
-    if not all(5 <= size <= 250 for size in SIZES):
-        sys.exit("error: each number in SIZES must be from 5 to 250")
+    if not all(5 <= size < 250 for size in SIZES):
+        sys.exit("error: each number in SIZES must be from 5 to 249")
     begin_table()
-    for size in SIZES:
+    if "node-counts" in sys.argv:
+        compare_counts()
+    for size in SIZES if "hundred-nodes" in sys.argv else []:
         measure(size)

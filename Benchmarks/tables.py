@@ -29,8 +29,8 @@ class Row:
 ROUTE, PUT = "requests through a route, .*", "put of 256 bytes"
 RESULTS = [
     Row("Start a container, image present", "≤ 1.0 ×", "create -> process runs, image present"),
-    Row("`run --rm` of `true`, with a network", "≤ 0.7 ×", "`run --rm` .*"),
-    Row("`deploy` of 50 replicas with `--min-healthy 0s`", "≤ 0.4 ×", "`deploy` of 50 replicas, until .*"),
+    Row("`run --rm` of `true`, with a network", "≤ 0.35 ×", "`run --rm` .*"),
+    Row("`deploy` of 50 replicas with `--min-healthy 0s`", "≤ 0.35 ×", "`deploy` of 50 replicas, until .*"),
     Row("Start 50 replicas, until all processes run", "", "50 replicas: .*", "Nomad", is_optional=True),
     Row("Replace a killed container", "< 150", "kill -9 of a container's .*"),
     Row("Pull an image of 60 MB in 5 layers", "≤ 0.6 ×", "`image pull` .*"),
@@ -42,8 +42,9 @@ RESULTS = [
     Row("The same on three nodes", "≤ 1.5 ×", "one changed line, built on .*"),
     Row("The first build on a new node", "≤ 1.5 ×", "the first build on a new node, .*"),
     Row("`up --build` without a change", "≤ 1"),
-    Row("`ps` of 50 containers", "≤ 0.7 ×"),
-    Row("`exec` of `true`", "≤ 0.8 ×"),
+    Row("`ps` of 50 containers", "≤ 0.5 ×"),
+    Row("`exec` of `true`", "≤ 0.5 ×"),
+    Row("CPU time of a command health check", "≤ 0.5 ×"),
     Row("`logs` of 100,000 lines", "≤ 1.0 ×", "`logs` of 100000 lines"),
     Row("Node failure, until its task runs on another node", "< 8", "node unplugged -> its task .*", "Docker"),
     Row("A database's node dies, until a commit succeeds", "≤ 8", "pause of writes after the primary's node .*"),
@@ -68,14 +69,16 @@ RESULTS = [
     Row("Create 10,000 apps, until all names resolve", "≤ 30", "create 10,000 apps, .*"),
     Row("List 2,000 apps, CPU time of the daemon", "≤ 50", "list 2,000 apps, .*"),
     Row("Daemon restart after `kill -9`", "< 150", "daemon after kill -9, .*"),
-    Row("Daemon's RSS after an image import", "≤ 40"),
-    Row("Daemon's RSS with 50 containers", "≤ 55"),
+    Row("Daemon's RSS after an image import", "≤ 35"),
+    Row("Daemon's RSS with 50 containers", "≤ 45"),
     Row("Daemon's RSS with 2,000 apps", "< 100"),
-    Row("PSS of all processes with 50 containers", "≤ 0.8 ×", "all processes with 50 containers, PSS"),
+    Row("PSS of all processes with 50 containers", "≤ 0.5 ×", "all processes with 50 containers, PSS"),
+    Row("The same as 25 apps", "≤ 0.5 ×", "the same as apps of two replicas, PSS"),
     Row("CPU of an idle daemon", "≤ 0.2", "CPU of an idle daemon after an image import"),
     Row("CPU of an idle daemon with 2,000 apps", "≤ 0.3"),
 ]
 GROWTH = [
+    Row("Form the cluster, four joins at a time", printed="form the cluster"),
     Row("Start 50 tasks for each node", printed=r"start [\d,]+ tasks"),
     Row("Leader's CPU for that", printed="leader's CPU for starting the tasks"),
     Row("Leader's traffic for that", printed="leader's traffic for starting the tasks"),
@@ -141,6 +144,11 @@ def without_peers(printed: list[Cells]) -> str:
     """All printed rows below the header, with only our own figures."""
     rows = [[title, {"us": "µs"}.get(unit, unit), count, tidy(ours)] for title, unit, count, ours, *_ in printed[1:]]
     return markdown([["Benchmark", "Unit", "n", "Median (range)"], *rows])
+
+
+def counts(printed: list[Cells]) -> str:
+    titles = dict.fromkeys(row[0].partition(" nodes: ")[2] for row in printed if " network" in row[0])
+    return growth(printed, [Row(title.capitalize(), printed=re.escape(title)) for title in titles])
 
 
 def growth(printed: list[Cells], wanted: list[Row] = GROWTH) -> str:
