@@ -117,7 +117,7 @@ package struct Joining: Sendable {
                         body: .bytes(question),
                         limits: Self.answerLimits, followsRedirects: false, trust: .authority(authority)))
             } catch {
-                if (error as? HTTPError)?.code == .timeout { isBusy = true }
+                if error.code == .timeout { isBusy = true }
                 faults.append("\(address): \(error)")
                 continue
             }
@@ -127,7 +127,7 @@ package struct Joining: Sendable {
                 (try? JSON.decode(Problem.self, from: body))
                 ?? Problem(.internal, "\(address) responded with HTTP status \(answer.status)")
             // Anybody else would refuse for the same reason; only being without a leader may pass.
-            guard [.noLeader, .busy, .deadlineExceeded].contains(problem.code) else { throw problem }
+            guard [.noLeader, .busy, .timeout].contains(problem.code) else { throw problem }
             if problem.code != .noLeader { isBusy = true }
             faults.append("\(address): \(problem.detail)")
         }
