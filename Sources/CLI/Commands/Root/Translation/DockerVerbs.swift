@@ -138,7 +138,7 @@ enum DockerVerbs {
             names = names.flatMap { $0.split(separator: "/").map(String.init) }
             guard let kind = names.first, let list = kinds[KindName.withoutGroup(kind)] else { return nil }
             guard names.count > 1 else { return words.first == "get" ? split(list) + flags : nil }
-            return (words.first == "get" && list == "ps" ? ["ps"] : ["inspect"]) + names.dropFirst() + flags
+            return (words.first == "get" && list == "ps" ? ["ps"] : ["inspect"]) + Array(names.dropFirst()) + flags
         case "rollout":
             let verbs = ["restart": "restart", "undo": "rollback", "history": "app history"]
             guard let step = names.first, let verb = verbs[step], let name = names.dropFirst().last else { return nil }

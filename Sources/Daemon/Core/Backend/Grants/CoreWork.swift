@@ -128,8 +128,9 @@ package struct CoreWork: Sendable {
         // Any number in the name may be that of a replica.
         var names: [String] = [key.name]
         for number in key.name.split(whereSeparator: { !$0.isNumber }) {
-            let name = key.name[..<number.startIndex] + ReplicaVolumes.placeholder + key.name[number.endIndex...]
-            if ReplicaVolumes.stands(String(name), for: key.name) { names.append(String(name)) }
+            var name: String = key.name
+            name.replaceSubrange(number.startIndex..<number.endIndex, with: ReplicaVolumes.placeholder)
+            if ReplicaVolumes.stands(name, for: key.name) { names.append(name) }
         }
         // The newest grant counts. A rename gives all copies one version, and then the narrowest counts.
         var newest: (key: ObjectPart, version: UInt64) = (own, 0)
