@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
+internal import CoreFoundation
 internal import Glibc
 
 /// The mounts of this process, from `/proc/self/mountinfo`.

@@ -2,7 +2,7 @@
 internal import Archive
 internal import BaseText
 internal import CUnpack
-internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
+internal import CoreFoundation
 internal import Glibc
 internal import Model
 internal import Synchronization

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerdAPI
-internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
+internal import CoreFoundation
 internal import FoundationEssentials
 internal import GRPCCore
 internal import Glibc

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CLinux
 internal import ContainerdAPI
-internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
+internal import CoreFoundation
 internal import Glibc
 public import Model
 internal import TaskLogs
