@@ -35,6 +35,7 @@ let targets: [Target] = [
     module("AWSSigning", "Base/AWSSigning", uses: "Crypto"),
     module("BaseText", "Base/Text", [.optimized]),
     module("Dockerfiles", "Base/Dockerfiles", [.optimized], uses: "BaseText"),
+    module("Idioms", "Idioms"),
     module("Programs", "Base/Programs", [.optimized], uses: "CLinux"),
     module("Archive", "Base/Archive", [.optimized], uses: "CUnpack Programs"),
     module("HTTPClient", "Base/HTTPClient", [.optimized], uses: "CCurl Programs"),
@@ -43,13 +44,13 @@ let targets: [Target] = [
     module("Model", "Model", [.optimized], uses: "BaseText CRE2"),
     module("BackupFormat", "Model/BackupFormat", uses: "Model Crypto"),
     module("APIModel", "API/Core", [.optimized], uses: "Model"),
-    module("APIClient", "API/Client", [.optimized, .loose], uses: "APIModel HTTPClient Crypto"),
+    module("APIClient", "API/Client", [.optimized, .loose], uses: "APIModel HTTPClient Idioms Crypto"),
     module("Admission", "API/Admission", uses: "APIModel"),
-    module("FeatureAPI", "API/Features", uses: "APIModel CBuildStamp Dockerfiles Programs"),
-    module("ResourceAPI", "API/Resources", uses: "APIModel"),
+    module("FeatureAPI", "API/Features", uses: "APIModel CBuildStamp Dockerfiles Idioms Programs"),
+    module("ResourceAPI", "API/Resources", uses: "APIModel Idioms"),
 
     // The files that users write. The CLI and the daemon both read them.
-    module("Compose", "Formats/Compose", uses: "BaseText Yams"),
+    module("Compose", "Formats/Compose", uses: "BaseText Idioms Yams"),
     module("YAMLOutput", "Formats/YAML", [.optimized], uses: "BaseText Yams"),
     module("Parse", "Formats/Parse", uses: "APIClient Compose"),
     module("Projects", "Formats/Projects", uses: "Admission Archive FeatureAPI Parse YAMLOutput"),
@@ -66,7 +67,7 @@ let targets: [Target] = [
     // Effects on one machine.
     module("ContainerdAPI", "Runtime/ContainerdAPI", [.generated], data: "protos", uses: "GRPCCore SwiftProtobuf"),
     module("TaskInspection", "Runtime/TaskInspection", uses: "Model"),
-    module("TaskLogs", "Runtime/TaskLogs", [.optimized, .loose], uses: "CUnpack Workers"),
+    module("TaskLogs", "Runtime/TaskLogs", [.optimized, .loose], uses: "CUnpack Idioms Workers"),
     module("Workers", "Runtime/Workers", uses: "Model Programs"),
     module(
         "ContainerRuntime", "Runtime/ContainerRuntime", [.loose],
@@ -74,13 +75,14 @@ let targets: [Target] = [
             + "GRPCCore GRPCNIOTransportHTTP2 GRPCProtobuf Logging NIOCore SwiftProtobuf Yams"),
     module("ContainerNetwork", "Network", [.optimized], uses: "CNetlink CNftables Model Programs"),
     module("Volumes", "Volumes", uses: "Model Programs"),
-    module("Discovery", "Discovery", [.optimized, .loose], uses: "Model Programs NIOCore NIOPosix"),
+    module("Discovery", "Discovery", [.optimized, .loose], uses: "Idioms Model Programs NIOCore NIOPosix"),
 
     // The daemon's core.
     module(
         "DaemonSupport", "Daemon/Core/Support", [.loose],
         uses:
-            "APIModel CLauncher ContainerNetwork HTTPClient Store Logging NIOCore NIOPosix NIOSSL NIOTLS ServiceLifecycle"
+            "APIModel CLauncher ContainerNetwork HTTPClient Idioms Store Logging NIOCore NIOPosix NIOSSL NIOTLS "
+            + "ServiceLifecycle"
     ),
     module("Orchestrator", "Daemon/Core/Orchestrator", [.optimized], uses: "Store"),
     module(
@@ -95,7 +97,7 @@ let targets: [Target] = [
     module("ClusterAdmin", "Daemon/Cluster", [.loose], uses: "Backend Images WebRouting"),
 
     // The work of each node.
-    module("SimulatedEffects", "Daemon/Node/Simulated", [.loose], uses: "Model NIOPosix"),
+    module("SimulatedEffects", "Daemon/Node/Simulated", [.loose], uses: "Idioms Model NIOPosix"),
     module(
         "OfflineTools", "Daemon/Node/Offline", [.loose], uses: "BackupFormat ContainerRuntime Discovery Replication"),
     module("Sessions", "Daemon/Node/Sessions", [.optimized, .loose], uses: "Replication Workers"),
@@ -161,7 +163,7 @@ let targets: [Target] = [
 
     // Monitoring.
     module("NodeMetrics", "Daemon/Monitoring/Metrics", [.optimized, .loose], uses: "DaemonSupport"),
-    module("Findings", "Daemon/Monitoring/Findings", uses: "APIModel Orchestrator TaskInspection"),
+    module("Findings", "Daemon/Monitoring/Findings", uses: "APIModel Idioms Orchestrator TaskInspection"),
     module("Alerts", "Daemon/Monitoring/Alerts", [.loose], uses: "Backend Findings WebRouting"),
     module("Logs", "Daemon/Monitoring/Logs", [.optimized, .loose], uses: "WebRouting"),
     module("Telemetry", "Daemon/Monitoring/Telemetry", [.loose], uses: "Logs VolumeData"),
@@ -197,7 +199,7 @@ let targets: [Target] = [
     module("FleetProtocol", "Fleet/Protocol", uses: "Model"),
     module(
         "FleetServer", "Fleet/Server", [.loose],
-        uses: "AcceptedConnections FleetProtocol Programs Crypto GRDB HTTPTypes HummingbirdCore NIOPosix "
+        uses: "AcceptedConnections FleetProtocol Idioms Programs Crypto GRDB HTTPTypes HummingbirdCore NIOPosix "
             + "ServiceLifecycle"),
     module("FleetCommands", "Fleet/Commands", uses: "Archive Console FleetServer"),
 

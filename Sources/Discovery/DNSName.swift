@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 /// A domain name as it travels: length octets and labels, the root's zero left out.
 ///
@@ -17,7 +18,7 @@ struct DNSName: Hashable, Sendable, CustomStringConvertible {
         if text.hasSuffix(".") { text.removeLast() }
         wire = []
         if text.isEmpty { return }
-        for label in text.split(separator: ".", omittingEmptySubsequences: false) {
+        for label in text.parts(between: ".") {
             guard let piece = Self.label(label) else { return nil }
             wire += piece
         }
@@ -46,7 +47,7 @@ struct DNSName: Hashable, Sendable, CustomStringConvertible {
         var at = 0
         while at < wire.count {
             let end = min(at + 1 + Int(wire[at]), wire.count)
-            parts.append(String(decoding: wire[(at + 1)..<end], as: UTF8.self))
+            parts.append(String(utf8: wire[(at + 1)..<end]))
             at = end
         }
         return parts.joined(separator: ".") + "."

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 internal import Model
 
 /// Names that stand for no service, but for a port of one, a single replica, or the name server itself. They are looked for
@@ -35,7 +36,7 @@ extension Table {
     /// A generated host name, or Compose's name for a further replica, such as `shop-web-2`.
     private func findContainer(_ name: [UInt8], client: UInt32?, key: inout [UInt8]) -> Further? {
         guard let first = DNSName.split(name[...]), first.rest.isEmpty else { return nil }
-        let text: String = String(decoding: first.label, as: UTF8.self)
+        let text: String = String(utf8: first.label)
         if let host = taskNames.host(text, client: client) { return .replica(host) }
         guard let end = text.lastIndex(where: { $0 == "-" || $0 == "_" }),
             let number = Int(text[end...].dropFirst()), let label = DNSName.label("\(text[...end])1"),
@@ -69,7 +70,7 @@ extension Table {
     private func findReplica(_ name: [UInt8], client: UInt32?, key: inout [UInt8]) -> Further? {
         guard let first = DNSName.split(name[...]) else { return nil }
         guard case .service(let addresses, _) = find(Array(first.rest), client: client, key: &key) else { return nil }
-        let text = String(decoding: first.label, as: UTF8.self)
+        let text = String(utf8: first.label)
         if let host = addresses.service.hosts[text] { return .replica(host.value) }
         if let number = Int(text), String(number) == text {
             guard let replica = addresses.service.replicas[number] else { return nil }
@@ -98,7 +99,7 @@ extension Table {
     }
 
     private static func replicaAddress(_ label: ArraySlice<UInt8>) -> UInt32? {
-        let text = String(decoding: label.map { $0 == dash ? dot : $0 }, as: UTF8.self)
+        let text = String(utf8: label.map { $0 == dash ? dot : $0 })
         return IPv4Address(text)?.value
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 internal import Model
 
 /// Which port of which service a name like `_http._tcp.web` asks for (RFC 2782).
@@ -28,7 +29,7 @@ struct PortQuestion: Equatable {
             return
         }
         guard let second = DNSName.split(first.rest), let named = Self.protocolNamed(second.label) else { return nil }
-        port = String(decoding: first.label.dropFirst(), as: UTF8.self)
+        port = String(utf8: first.label.dropFirst())
         `protocol` = named
         service = Array(second.rest)
     }
@@ -48,6 +49,6 @@ struct PortQuestion: Equatable {
 
     private static func protocolNamed(_ label: ArraySlice<UInt8>) -> PortProtocol? {
         guard label.first == underscore else { return nil }
-        return PortProtocol(rawValue: String(decoding: label.dropFirst(), as: UTF8.self))
+        return PortProtocol(rawValue: String(utf8: label.dropFirst()))
     }
 }

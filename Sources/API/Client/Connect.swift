@@ -17,7 +17,7 @@ extension Client {
         environment: Environment = Client.processEnvironment
     ) throws(CLIError) -> Client {
         let target: Target = try Target.chosen(socket: socket, context: context, environment: environment)
-        var namespace: String? = namespace ?? environment("HIVEMIND_NAMESPACE").flatMap { $0.isEmpty ? nil : $0 }
+        var namespace: String? = namespace ?? environment("HIVEMIND_NAMESPACE")?.nilIfEmpty
         if case .context(let saved) = target { namespace = namespace ?? saved.namespace }
         let transport: any Transport =
             switch target {

@@ -21,9 +21,9 @@ public struct EventFrame: Sendable, Hashable {
             let colon = line.firstIndex(of: UInt8(ascii: ":")) ?? line.endIndex
             var value = line[colon...].dropFirst()
             if value.first == UInt8(ascii: " ") { value = value.dropFirst() }
-            switch String(decoding: line[..<colon], as: UTF8.self) {
-            case "id": frame.id = String(decoding: value, as: UTF8.self)
-            case "event": frame.event = String(decoding: value, as: UTF8.self)
+            switch String(utf8: line[..<colon]) {
+            case "id": frame.id = String(utf8: value)
+            case "event": frame.event = String(utf8: value)
             case "data": frame.data += (frame.data.isEmpty ? [] : [UInt8(ascii: "\n")]) + value
             default: return nil
             }

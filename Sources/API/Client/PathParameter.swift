@@ -21,7 +21,7 @@ extension WebAddress: PathParameter {
 extension EndpointDescription {
     /// The path with each `{name}` replaced by the next parameter, percent-encoded.
     func path(with parameters: [any PathParameter]) -> String {
-        let parts = path.split(separator: "/", omittingEmptySubsequences: false)
+        let parts = path.parts(between: "/")
         precondition(
             parts.count { $0.hasPrefix("{") } == parameters.count, "\(path) was given \(parameters.count) parameters")
         var rest = parameters[...]

@@ -56,7 +56,7 @@ struct ResponseDecoder {
                 guard let end else { return }
                 rest = rest[(end + 1)...]
                 if line.last == UInt8(ascii: "\r") { line.removeLast() }
-                let text = String(decoding: line, as: UTF8.self)
+                let text = String(utf8: line)
                 line.removeAll(keepingCapacity: true)
                 state = try state(after: text)
             }

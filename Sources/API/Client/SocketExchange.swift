@@ -105,7 +105,7 @@ actor SocketExchange {
                 guard error.number == EAGAIN, .now < end else {
                     throw HTTPError(
                         code: .couldNotConnect,
-                        message: "cannot connect to socket \(socket): \(String(cString: strerror(error.number)))")
+                        message: "cannot connect to socket \(socket): \(errorText(error.number))")
                 }
             }
             try await Task.sleep(for: .milliseconds(10))
@@ -139,7 +139,7 @@ actor SocketExchange {
         let end = [deadline, stallEnd].compactMap(\.self).min()
         do { try await connection?.wait(orWritable: orWritable, limit: end.map { $0 - .now }) } catch {
             throw CLIError(
-                .general, "cannot start a thread: \(String(cString: strerror(error.number)))",
+                .general, "cannot start a thread: \(errorText(error.number))",
                 hint: "check the limit on processes: ulimit -u")
         }
     }

@@ -91,7 +91,7 @@ extension APIRequest {
     /// - Parameter base: scheme and host.
     func http(base: String) -> HTTPRequest {
         var fields = HTTPHeaders()
-        for (name, value) in headers.sorted(by: { $0.key < $1.key }) { fields.add(name, value) }
+        for (name, value) in headers.sorted(on: \.key) { fields.add(name, value) }
         let bytes: HTTPRequest.Body =
             switch body {
             case .none: .none

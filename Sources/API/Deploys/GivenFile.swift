@@ -10,7 +10,7 @@ extension ProjectPlan.GivenFile {
         do throws(Problem) {
             switch kind {
             case .secret: try Validation.secretData(content)
-            case .config: try Validation.configData(String(decoding: content.bytes, as: UTF8.self))
+            case .config: try Validation.configData(String(utf8: content.bytes))
             }
         } catch { throw CLIError(error, of: "\(kind.rawValue) `\(name)`") }
         guard kind == .config else {
@@ -18,7 +18,7 @@ extension ProjectPlan.GivenFile {
             return
         }
         guard try await isNew(client) else { return }
-        let data = String(decoding: content.bytes, as: UTF8.self)
+        let data = String(utf8: content.bytes)
         _ = try await client.call(ConfigAPI.put, name, body: PutConfigRequest(data: data))
     }
 
@@ -38,7 +38,7 @@ extension ProjectPlan.GivenFile {
         guard kind == .config else { return true }
         do {
             let known = try await client.call(ConfigAPI.get, name)
-            return !isShared && known.value.data != String(decoding: content.bytes, as: UTF8.self)
+            return !isShared && known.value.data != String(utf8: content.bytes)
         } catch let error as CLIError where error.exit == .notFound {
             return true
         }

@@ -120,7 +120,7 @@ package struct ResourceApplier: Sendable {
 
 extension APIReply {
     package func document() throws(CLIError) -> JSONValue {
-        guard let json = JSONValue(parsing: String(decoding: body, as: UTF8.self)) else {
+        guard let json = JSONValue(parsing: String(utf8: body)) else {
             throw CLIError(
                 .general, "the daemon's response is not JSON", hint: "compare versions with `hivemind version`")
         }

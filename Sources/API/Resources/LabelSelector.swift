@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 package import Model
 
 /// A label selector of Kubernetes: `tier=web,env!=test,zone in (a,b),!legacy`.
@@ -43,8 +44,7 @@ package struct LabelSelector: Sendable {
         if let open = text.firstIndex(of: "(") {
             let words: [Substring] = text[..<open].split(separator: " ")
             guard words.count == 2, words[1] == "in" || words[1] == "notin", text.hasSuffix(")") else { return nil }
-            let values: [Substring] = text[open...].dropFirst().dropLast().split(
-                separator: ",", omittingEmptySubsequences: false)
+            let values: [Substring] = text[open...].dropFirst().dropLast().parts(between: ",")
             return Term(key: String(words[0]), values: Set(values.map(trimmed)), isNegated: words[1] == "notin")
         }
         guard let sign = text.firstIndex(of: "=") else {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import BaseText
+internal import Idioms
 package import Model
 
 /// A custom resource. Its JSON has the field names of Kubernetes, so manifests and habits carry over.
@@ -45,7 +46,7 @@ package struct Resource: Hashable, Sendable {
         apiVersion = try top.text("apiVersion") ?? ""
         kind = try top.text("kind") ?? ""
         name = try metadata.text("name") ?? ""
-        namespace = try metadata.text("namespace").flatMap { $0.isEmpty ? nil : $0 }
+        namespace = try metadata.text("namespace")?.nilIfEmpty
         uid = try metadata.text("uid") ?? ""
         let given: String = metadata["resourceVersion"]?.plainText ?? ""
         guard let number = given.isEmpty ? 0 : UInt64(given), number > 0 || given.isEmpty else {
@@ -164,12 +165,12 @@ package enum ResourceNames {
 
     static func isDomain(_ text: String) -> Bool {
         text.utf8.count <= 253 && text == text.lowercased()
-            && text.split(separator: ".", omittingEmptySubsequences: false).allSatisfy { isWord($0, with: "-") }
+            && text.parts(between: ".").allSatisfy { isWord($0, with: "-") }
     }
 
     /// The name of a label, an annotation or a finalizer.
     static func isKey(_ text: String) -> Bool {
-        let parts: [Substring] = text.split(separator: "/", omittingEmptySubsequences: false)
+        let parts: [Substring] = text.parts(between: "/")
         guard parts.count <= 2, let name = parts.last, !name.isEmpty, isValue(String(name)) else { return false }
         return parts.count == 1 || isDomain(String(parts[0]))
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 package import Model
 
 /// A kind of custom resource, without its schemas.
@@ -34,7 +35,7 @@ package struct ResourceDefinition: Hashable, Codable, Sendable {
 
     /// Whether a text is one of its names, with or without the group, in any case.
     package func isNamed(_ text: String) -> Bool {
-        let parts: [Substring] = text.lowercased().split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
+        let parts: [Substring] = text.lowercased().parts(between: ".", maxSplits: 1)
         return ([kind.lowercased(), plural] + shortNames).contains(String(parts[0]))
             && (parts.count == 1 || String(parts[1]) == group)
     }

@@ -30,7 +30,7 @@ struct PageHandover: Codable {
     }
 
     static func restore(_ backend: NodeBackend, _ listener: PageListener, from dataDirectory: String) {
-        guard let data = FileManager.default.contents(atPath: path(dataDirectory)) else { return }
+        guard let data = fileContents(path(dataDirectory)) else { return }
         // If a daemon on trial crashes, the old daemon needs the file.
         if !UpgradeProcess.isOnTrial { unlink(path(dataDirectory)) }
         guard let handover = try? JSON.decode(PageHandover.self, from: data),

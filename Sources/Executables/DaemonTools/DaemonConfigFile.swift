@@ -66,7 +66,7 @@ struct DaemonConfigFile {
 
     /// Quoted unless YAML reads it back as the same text.
     private static func scalar(_ value: String) -> String {
-        let isPlain: Bool = value.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/.:=_-".contains($0)) }
+        let isPlain: Bool = value.allSatisfy { $0.isASCIIAlphanumeric(or: "/.:=_-") }
         let read: Any? = isPlain ? try? Yams.load(yaml: "- \(value)") : nil
         if value == "true" || (read as? [String]) == [value] { return value }
         return "'\(value.replacingBytes("'", with: "''"))'"
@@ -74,7 +74,7 @@ struct DaemonConfigFile {
 
     /// Reads `text` as the daemon will, and applies the checks that the daemon makes when it starts.
     func check() throws {
-        for (key, given) in values.sorted(by: { $0.key < $1.key }) {
+        for (key, given) in values.sorted(on: \.key) {
             for value in given where value.isEmpty || value != value.printable {
                 throw CLIError.usage(
                     "invalid --\(key): the value is empty or has a control character", hint: "omit it, or give a value")

@@ -102,7 +102,7 @@ extension DaemonConfigInit: DaemonTool {
         }
         return CLIError(
             number == EACCES || number == EPERM ? .permission : .general,
-            "cannot write `\(path)`: \(String(cString: strerror(number)))",
+            "cannot write `\(path)`: \(errorText(number))",
             hint: "run the command with sudo, or choose another file with --config")
     }
 }

@@ -79,7 +79,7 @@ struct DaemonSettings {
 
     private static func read(_ given: String?, _ terminal: Terminal) throws(CLIError) -> [String: [String]] {
         let path = given.map(terminal.absolutePath) ?? standardFile
-        guard let data = FileManager.default.contents(atPath: path) else {
+        guard let data = fileContents(path) else {
             if given == nil { return [:] }
             throw .usage("cannot read configuration file `\(path)`", hint: "check the path and its permissions")
         }

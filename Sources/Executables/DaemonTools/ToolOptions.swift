@@ -21,6 +21,6 @@ extension RestoreOptions {
 
     static func code(in file: String, _ terminal: Terminal) throws -> String {
         let bytes = try terminal.readSecret("recovery code", from: InputSource(argument: file))
-        return String(decoding: bytes.prefix(1_024), as: UTF8.self)
+        return String(utf8: bytes.prefix(1_024))
     }
 }

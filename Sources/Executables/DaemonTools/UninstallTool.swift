@@ -38,7 +38,7 @@ extension UninstallCommand: DaemonTool {
             "/bin/sh", script, "--data-dir", directory, keepData ? "--keep-data" : "--delete-data", "--program",
         ]
         let number = OwnProgram.replace(with: words)
-        throw CLIError(.general, "cannot run /bin/sh: \(String(cString: strerror(number)))")
+        throw CLIError(.general, "cannot run /bin/sh: \(errorText(number))")
     }
 
     /// The data directory that the caller's variables name, else the one that the service is set to use.
@@ -64,7 +64,7 @@ extension UninstallCommand: DaemonTool {
     /// `<namespace>/<name>`, at most twenty: it is a reminder, not a list.
     private static func volumes(in directory: String) -> [String] {
         func names(_ path: String) -> [String] {
-            ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).filter { !$0.hasPrefix(".") }.sorted()
+            directoryEntries(path).filter { !$0.hasPrefix(".") }.sorted()
         }
         let root = "\(directory)/volumes"
         let all = names(root).flatMap { space in names("\(root)/\(space)").map { "\(space)/\($0)" } }

@@ -60,7 +60,7 @@ struct Deploy: AsyncParsableCommand {
         var payload = DeployPayload(name: app.name, image: image)
         (payload.namespace, payload.replicas) = (app.namespace, replicas)
         payload.replace = replace ? true : nil
-        payload.command = command.isEmpty ? nil : command
+        payload.command = command.nilIfEmpty
         payload.ports = try port.map(Self.port)
         payload.environment = try pairs(env, flag: "--env")
         if cpu != nil || memory != nil {
@@ -82,8 +82,8 @@ struct Deploy: AsyncParsableCommand {
     }
 
     private static func port(_ text: String) throws -> DeployPayload.Port {
-        let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
-        let numbers = parts[0].split(separator: ":", omittingEmptySubsequences: false).map { UInt16($0) }
+        let parts = text.parts(between: "/", maxSplits: 1)
+        let numbers = parts[0].parts(between: ":").map { UInt16($0) }
         guard numbers.count == 2, let host = numbers[0], let container = numbers[1] else {
             throw CLIError.usage("invalid --port \(Validation.shown(text))", hint: "write it like 8080:80 or 53:53/udp")
         }

@@ -57,7 +57,7 @@ struct HubOptions: ParsableArguments {
     /// The admin token controls every cluster, so it must not cross a network unencrypted.
     private static func requireSafe(_ text: String) throws {
         // `URLComponents` needs the ICU data that this program leaves out.
-        let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+        let parts = text.parts(between: "/")
         guard parts.count > 2, ["http:", "https:"].contains(parts[0]), parts[1].isEmpty, !parts[2].isEmpty,
             percentEncoded(text, keeping: ":/[]") == text
         else { throw CLIError.usage("the hub's URL is invalid", hint: "write it like https://hub.example.com") }
@@ -83,7 +83,7 @@ struct AdminTokenOption: ParsableArguments {
     }
 
     static func read(_ path: String) throws -> String {
-        try checked(String(decoding: InputSource.file(path).read(), as: UTF8.self), path)
+        try checked(String(utf8: InputSource.file(path).read()), path)
     }
 
     private static func checked(_ text: String, _ source: String) throws -> String {

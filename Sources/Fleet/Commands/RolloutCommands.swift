@@ -126,7 +126,7 @@ extension HubClient {
     /// - Parameter printed: the number of bytes of the step's output that were handled before.
     private func printOutput(of step: CommandView, after printed: inout Int) {
         guard let text = step.output?.utf8, let end = step.outputEnd, end > printed else { return }
-        var lines = String(decoding: text.suffix(end - printed), as: UTF8.self).split(whereSeparator: \.isNewline)
+        var lines = String(utf8: text.suffix(end - printed)).split(whereSeparator: \.isNewline)
         if end - printed > text.count { lines = ["[earlier output is skipped]"] + lines.dropFirst() }
         for line in lines { output.note("\(step.cluster) | \(line)".printable) }
         printed = end

@@ -54,8 +54,8 @@ struct Selection: ParsableArguments {
 func pairs(_ texts: [String], flag: String) throws -> [String: String] {
     var result: [String: String] = [:]
     for text in texts {
-        let parts = text.utf8.split(separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
-            .map { String(decoding: $0, as: UTF8.self) }
+        let parts = text.utf8.parts(between: UInt8(ascii: "="), maxSplits: 1)
+            .map { String(utf8: $0) }
         guard parts.count == 2, !parts[0].isEmpty else {
             throw CLIError.usage("invalid \(flag) \(Validation.shown(text)): expected KEY=VALUE")
         }

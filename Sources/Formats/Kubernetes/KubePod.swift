@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 internal import Model
 
 /// A pod, as far as all of its containers need it.
@@ -33,8 +34,9 @@ struct KubePod: Sendable {
         self.spec = spec
         annotations = template["metadata"]?["annotations"]?.pairs ?? [:]
         volumes = Dictionary(
-            (spec["volumes"]?.items ?? []).compactMap { volume in volume["name"]?.text.map { ($0, volume) } },
-            uniquingKeysWith: { first, _ in first })
+            keepingFirst: (spec["volumes"]?.items ?? []).compactMap { volume in
+                volume["name"]?.text.map { ($0, volume) }
+            })
     }
 
     func volume(_ name: String) -> KubeNode? { volumes[name] }

@@ -162,7 +162,7 @@ struct KubeProxyWishes: Sendable {
         guard let entry = source["auth"], entry.kind == .secret else {
             return (.refused, "Secret `\(name)` has no `auth` key with NAME:HASH lines")
         }
-        let lines = String(decoding: entry.content ?? [], as: UTF8.self)
+        let lines = String(utf8: entry.content ?? [])
         guard !lines.contains(":$apr1$"), !lines.contains(":{SHA}") else {
             return (
                 .refused,

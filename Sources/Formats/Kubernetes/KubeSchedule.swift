@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 internal import Model
 internal import Projects
 
@@ -40,7 +41,7 @@ enum KubeSchedule {
             field.hasPrefix("*/") || field.hasPrefix("?/") ? all + field.dropFirst() : field
         }
         // The week of Kubernetes ends with day 6, that of a crontab with 7.
-        let weekday = weekday.split(separator: ",", omittingEmptySubsequences: false).map { part -> String in
+        let weekday = weekday.parts(between: ",").map { part -> String in
             let halves = part.split(separator: "/")
             let isOpen = halves.count == 2 && !halves[0].contains { "*?-".contains($0) }
             return isOpen ? "\(halves[0])-6/\(halves[1])" : String(part)

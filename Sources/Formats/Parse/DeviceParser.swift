@@ -16,7 +16,7 @@ package enum DeviceParser {
         var field = "count"
         var isFirst = true
         var isCounted = false
-        for part in text.filter({ $0 != "\"" }).split(separator: ",", omittingEmptySubsequences: false) {
+        for part in text.filter({ $0 != "\"" }).parts(between: ",") {
             var value = String(part)
             if let sign = part.firstIndex(of: "=") {
                 (field, value) = (String(part[..<sign]), String(part[part.index(after: sign)...]))

@@ -30,7 +30,7 @@ package enum EnvironmentParser {
 
     /// `K=V`, or `K` for an empty value.
     package static func label(_ text: String) throws(CLIError) -> (String, String) {
-        let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        let parts = text.parts(between: "=", maxSplits: 1)
         guard let key = parts.first, !key.isEmpty else {
             throw .usage("--label `\(text)`: missing label name", hint: "use --label name=value")
         }

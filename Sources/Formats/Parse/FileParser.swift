@@ -6,7 +6,7 @@ package import Model
 package enum FileParser {
     /// `NAME`, `NAME:TARGET` with a path or a name below /run/secrets, or `NAME:env:VARIABLE`.
     package static func secret(_ text: String) throws(CLIError) -> FileSpec {
-        let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+        let parts = text.parts(between: ":").map(String.init)
         switch parts.count {
         case _ where parts.contains(""): break
         case 1: return FileSpec(name: parts[0], target: "\(FileSpec.secretsDirectory)/\(parts[0])")
@@ -22,7 +22,7 @@ package enum FileParser {
     }
 
     package static func config(_ text: String) throws(CLIError) -> FileSpec {
-        let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+        let parts = text.parts(between: ":").map(String.init)
         guard parts.count == 2, !parts[0].isEmpty, parts[1].hasPrefix("/") else {
             throw .usage(
                 "invalid --config `\(text)`: missing absolute path in the container", hint: "use --config NAME:/path")

@@ -11,7 +11,7 @@ package enum MountParser {
     /// - Parameter directory: what a relative path is relative to.
     package static func volume(_ text: String, directory: String) throws(CLIError) -> MountSpec {
         func refuse(_ why: String, hint: String = form) -> CLIError { .usage("--volume `\(text)`: \(why)", hint: hint) }
-        let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+        let parts = text.parts(between: ":").map(String.init)
         guard parts.count > 1 else {
             throw refuse(
                 "both a source and a target are required",
@@ -20,7 +20,7 @@ package enum MountParser {
         guard parts.count <= 3 else { throw refuse("has more than three parts") }
         var isReadOnly = false
         if parts.count == 3 {
-            for option in parts[2].split(separator: ",", omittingEmptySubsequences: false) {
+            for option in parts[2].parts(between: ",") {
                 switch option {
                 case "ro": isReadOnly = true
                 case "rw", "z", "Z", "private", "rprivate", "cached", "delegated", "consistent": break
@@ -66,12 +66,12 @@ package enum MountParser {
         func refuse(_ why: String) -> CLIError {
             .usage("--tmpfs `\(text)`: \(why)", hint: "use /path, /path:size=64m or /path:size=64m,mode=700")
         }
-        let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+        let parts = text.parts(between: ":", maxSplits: 1).map(String.init)
         guard parts[0].hasPrefix("/") else { throw refuse("`\(parts[0])` is not an absolute path in the container") }
         var mount = MountSpec(source: .tmpfs(sizeBytes: nil), target: parts[0])
         guard parts.count == 2 else { return mount }
         var flags: Set<String> = []
-        for option in parts[1].split(separator: ",", omittingEmptySubsequences: false) {
+        for option in parts[1].parts(between: ",") {
             let halves = option.split(separator: "=", maxSplits: 1).map(String.init)
             switch (halves.first, halves.count) {
             case ("size", 2): mount.source = .tmpfs(sizeBytes: try SizeParser.bytes(halves[1], flag: "--tmpfs size"))
@@ -107,7 +107,7 @@ package enum MountParser {
         var pairs: [String] = []
         guard let fields = Self.fields(text) else { throw refuse("unclosed quote") }
         for field in fields {
-            let halves = field.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+            let halves = field.parts(between: "=", maxSplits: 1).map(String.init)
             let value = halves.count == 2 ? halves[1] : ""
             switch halves[0] {
             case "type": type = value

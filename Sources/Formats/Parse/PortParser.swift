@@ -34,8 +34,8 @@ package enum PortParser {
         guard !text.contains("="), text.contains("-") else { return [try port(text)] }
         func refuse(_ why: String, _ hint: String) -> CLIError { .usage("--port `\(text)`: \(why)", hint: hint) }
         // The ports are the last two between colons; what is before them is an address.
-        let halves = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
-        var parts = halves[0].split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+        let halves = text.parts(between: "/", maxSplits: 1)
+        var parts = halves[0].parts(between: ":").map(String.init)
         let inner = parts.popLast() ?? ""
         let outer = parts.popLast()
         let (inside, outside) = (try range(inner, refuse), try range(outer ?? "", refuse))
@@ -65,7 +65,7 @@ package enum PortParser {
         _ part: String, _ refuse: (_ why: String, _ hint: String) -> CLIError
     ) throws(CLIError) -> ClosedRange<Int>? {
         guard part.contains("-") else { return nil }
-        let ends = part.split(separator: "-", omittingEmptySubsequences: false).map { end in
+        let ends = part.parts(between: "-").map { end in
             end.utf8.allSatisfy { (0x30...0x39).contains($0) } ? UInt16(end) ?? 0 : 0
         }
         guard ends.count == 2, ends[0] > 0, ends[0] <= ends[1] else {
@@ -83,8 +83,8 @@ package enum PortParser {
     private static func long(_ text: String) throws(CLIError) -> PortSpec {
         func refuse(_ why: String, hint: String = form) -> CLIError { .usage("--port `\(text)`: \(why)", hint: hint) }
         var fields: [String: String] = [:]
-        for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            let halves = part.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        for part in text.parts(between: ",") {
+            let halves = part.parts(between: "=", maxSplits: 1)
             guard halves.count == 2 else { throw refuse("`\(part)` is not NAME=VALUE") }
             let name = String(halves[0])
             let names = ["target", "published", "protocol", "mode", "host_ip"]
@@ -111,7 +111,7 @@ package enum PortParser {
     /// - Parameter whole: as it was written, for errors.
     private static func short(_ text: String, within whole: String) throws(CLIError) -> PortSpec {
         func refuse(_ why: String, hint: String = form) -> CLIError { .usage("--port `\(whole)`: \(why)", hint: hint) }
-        let halves = text.split(separator: "/", omittingEmptySubsequences: false)
+        let halves = text.parts(between: "/")
         guard halves.count <= 2 else { throw refuse("has more than one `/`") }
         var transport = PortProtocol.tcp
         if halves.count == 2 {
@@ -120,12 +120,12 @@ package enum PortParser {
             }
             transport = named
         }
-        var parts = halves[0].split(separator: ":", omittingEmptySubsequences: false)
+        var parts = halves[0].parts(between: ":")
         var own: String?
         if halves[0].hasPrefix("["), let end = halves[0].firstIndex(of: "]") {
             // Colons within the brackets are the address's.
             own = String(halves[0][...end])
-            parts = halves[0][end...].dropFirst().split(separator: ":", omittingEmptySubsequences: false)
+            parts = halves[0][end...].dropFirst().parts(between: ":")
             guard (2...3).contains(parts.count), parts[0].isEmpty else {
                 throw refuse("expected :HOST_PORT:CONTAINER_PORT after the address")
             }

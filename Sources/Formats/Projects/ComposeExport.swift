@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import BaseText
 internal import FeatureAPI
+internal import Idioms
 package import Model
 internal import Parse
 
@@ -37,8 +38,7 @@ package struct ComposeExport: Sendable {
         let project = services.compactMap { $0.labels[OriginLabel.compose] }.first { ObjectName.make($0) == app } ?? app
         let files = ExportedFiles(app: app, services, configs: configs)
         let names = Names(
-            services: Dictionary(
-                services.map { ($0.name, Self.written($0, in: project)) }, uniquingKeysWith: { first, _ in first }),
+            services: Dictionary(keepingFirst: services.map { ($0.name, Self.written($0, in: project)) }),
             volumes: Self.volumes(of: services), exports: Self.exports(of: services), files: files)
         var entries: [String: JSONValue] = [:]
         for spec in services {
@@ -155,9 +155,7 @@ package struct ComposeExport: Sendable {
         let aliases = list(spec.aliases)
         guard let names = spec.networks else { return aliases.map { .object(["default": .object(["aliases": $0])]) } }
         return .object(
-            Dictionary(
-                names.map { ($0, aliases.map { .object(["aliases": $0]) } ?? .object([:])) },
-                uniquingKeysWith: { first, _ in first }))
+            Dictionary(keepingFirst: names.map { ($0, aliases.map { .object(["aliases": $0]) } ?? .object([:])) }))
     }
 
     private static func list(_ texts: [String]?) -> JSONValue? {
@@ -399,6 +397,6 @@ extension ServiceSpec {
     fileprivate var securityOptions: [String]? {
         var words: [String] = noNewPrivileges == true ? ["no-new-privileges:true"] : []
         words += (options?.unconfined ?? []).map(\.option)
-        return words.isEmpty ? nil : words
+        return words.nilIfEmpty
     }
 }

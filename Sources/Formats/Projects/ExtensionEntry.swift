@@ -113,8 +113,7 @@ struct ExtensionEntry {
                 guard let sign = pair.utf8.firstIndex(of: UInt8(ascii: "=")) else {
                     throw CLIError.usage("expected NAME=VALUE")
                 }
-                all[String(decoding: pair.utf8[..<sign], as: UTF8.self)] = String(
-                    decoding: pair.utf8[sign...].dropFirst(), as: UTF8.self)
+                all[String(utf8: pair.utf8[..<sign])] = String(utf8: pair.utf8[sign...].dropFirst())
             }
             return all
         }

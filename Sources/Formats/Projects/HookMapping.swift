@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
+internal import Idioms
 internal import Model
 
 /// Reads `post_start` and `pre_stop`, which the Compose loader has brought into their long form.
@@ -12,7 +13,7 @@ enum HookMapping {
             hook.privileged = entry["privileged"]?.bool
             var variables: [String: String] = [:]
             for (name, value) in entry["environment"]?.map?.entries ?? [] { variables[name] = value.text }
-            hook.environment = variables.isEmpty ? nil : variables
+            hook.environment = variables.nilIfEmpty
             hooks.append(hook)
 
             // Checked alone, so that a fault has the line of its hook.
@@ -22,6 +23,6 @@ enum HookMapping {
                 findings.append(KeyFinding(.refused, service.name, key, fault, at: entry.place))
             }
         }
-        return hooks.isEmpty ? nil : hooks
+        return hooks.nilIfEmpty
     }
 }

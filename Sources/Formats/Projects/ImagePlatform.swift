@@ -23,9 +23,9 @@ package struct ImagePlatform: Hashable, Sendable {
     }
 
     package init(_ text: String) throws(CLIError) {
-        let parts = text.split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
+        let parts = text.parts(between: "/").map { String($0) }
         let isPlain = parts.allSatisfy { part in
-            !part.isEmpty && part.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
+            !part.isEmpty && part.allSatisfy { $0.isASCIIAlphanumeric(or: "_") }
         }
         guard isPlain, parts.count == 2 || parts.count == 3 else {
             throw .usage(

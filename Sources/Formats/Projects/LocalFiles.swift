@@ -68,14 +68,14 @@ package struct LocalFiles: Sendable {
             },
             read: { path throws(FileAccess.Failure) in
                 let descriptor = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
-                guard descriptor >= 0 else { throw FileAccess.Failure(String(cString: strerror(errno))) }
+                guard descriptor >= 0 else { throw FileAccess.Failure(errorText(errno)) }
                 defer { close(descriptor) }
                 var bytes: [UInt8] = []
                 var chunk = [UInt8](repeating: 0, count: 1 << 16)
                 while true {
                     let count = Glibc.read(descriptor, &chunk, chunk.count)
                     if count < 0, errno == EINTR { continue }
-                    guard count >= 0 else { throw FileAccess.Failure(String(cString: strerror(errno))) }
+                    guard count >= 0 else { throw FileAccess.Failure(errorText(errno)) }
                     if count == 0 { return bytes }
                     bytes += chunk[..<count]
                     guard bytes.count <= bytesMax else { throw FileAccess.Failure("it is larger than 64 MiB") }

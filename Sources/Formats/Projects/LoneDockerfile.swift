@@ -26,7 +26,7 @@ package enum LoneDockerfile {
             return nil
         }
         // The build reports a Dockerfile that cannot be read.
-        let text = String(decoding: (try? access.read("\(directory)/\(name)")) ?? [], as: UTF8.self)
+        let text = String(utf8: (try? access.read("\(directory)/\(name)")) ?? [])
         let ports = ownPorts(in: text).map { "\"127.0.0.1::\($0)\"" }.joined(separator: ", ")
         let environment = Set(names.filter(canSubstitute)).sorted().map { "\"\($0)\": \"${\($0)}\"" }
         let paths = files.map { "'\($0.replacingBytes("'", with: "''").replacingBytes("$", with: "$$"))'" }
@@ -77,7 +77,7 @@ package enum LoneDockerfile {
     private static let chosenPorts: ClosedRange<UInt16> = 30000...32767
 
     private static func canSubstitute(_ name: String) -> Bool {
-        name.first?.isNumber == false && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
+        name.first?.isNumber == false && name.allSatisfy { $0.isASCIIAlphanumeric(or: "_") }
     }
 
     /// The TCP ports that the last stage exposes itself. They replace those of its base image, which it may not serve.

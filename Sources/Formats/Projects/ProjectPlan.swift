@@ -3,6 +3,7 @@ package import APIModel
 internal import BaseText
 package import Compose
 package import FeatureAPI
+internal import Idioms
 package import Model
 
 /// What a Compose project becomes here: one app, what its services are given, and what was said of each key. Pure.
@@ -132,9 +133,9 @@ package struct ProjectPlan: Sendable {
         findings += project.networks.flatMap(ProjectNetworks.findings)
         refuseWhatWouldBeLost(project)
         let containers = Dictionary(
-            project.services.compactMap { service in
+            keepingFirst: project.services.compactMap { service in
                 service.containerName.flatMap { own in names[service.name].map { (own, $0) } }
-            }, uniquingKeysWith: { first, _ in first })
+            })
         let middlewares: [String: String] = TraefikLabels.middlewares(of: project)
         var borrowed: [String: BorrowedMounts] = [:]
         for service in project.services {
@@ -258,7 +259,7 @@ package struct ProjectPlan: Sendable {
         routes += web.routes
         guard !web.routes.isEmpty, let index = services.indices.last else { return }
         services[index].routes = web.routes.map { DeclaredRoute(address: $0.address.description, spec: $0.spec) }
-            .sorted { $0.address < $1.address }
+            .sorted(on: \.address)
     }
 
     /// Only a service whose IPC namespace is in use becomes shareable, so that `ipc: shareable` alone changes nothing.

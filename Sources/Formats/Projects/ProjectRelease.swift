@@ -56,16 +56,16 @@ package struct ProjectRelease: Sendable {
         }
         var request: PutAppRequest = PutAppRequest(services: services)
         let keep: [String] = chosen.names.isEmpty ? others.sorted() : [PutAppRequest.allServices]
-        request.keep = keep.isEmpty ? nil : keep
+        request.keep = keep.nilIfEmpty
         if recreates, !ground.present.isEmpty { request.recreate = own.sorted() }
         request.pull = plan.pull.mapValues { pull ?? $0 }
         request.volumes = plan.volumeClaims
         let files: [AppFile] = plan.files.map {
             AppFile(kind: $0.kind, name: $0.name, data: $0.content, shared: $0.isShared ? true : nil)
         }
-        request.files = files.isEmpty ? nil : files
+        request.files = files.nilIfEmpty
         let unset: [UnsetVariable] = project.unsetVariables(of: own, besides: ground.clearedVariables)
-        request.unset = unset.isEmpty ? nil : unset
+        request.unset = unset.nilIfEmpty
         if project.keepsSettings, let new = services.first, let deployed = ground.keptService(new.name) {
             do {
                 let patch: ServicePatch = try LoneDockerfile.patch(

@@ -111,7 +111,7 @@ struct ProjectVolumes: Sendable {
         in project: Project, services: [String: String], on ground: ProjectPlan.Ground
     ) {
         var first: [String: Project.Volume] = [:]
-        for volume in project.volumes.sorted(by: { $0.realName < $1.realName }) where !volume.isExternal {
+        for volume in project.volumes.sorted(on: \.realName) where !volume.isExternal {
             guard let name = names[volume.name], !ReplicaVolumes.isOwn(name) else { continue }
             let separate: String = ObjectName.make(volume.realName, besides: [name])
             if ground.volumes.contains(separate) {
@@ -239,7 +239,7 @@ extension ProjectVolumes {
             names.short($0.path)
         }
         let taken: Set<String> = Set(self.names.values).union(ofPaths.values)
-        for (short, group) in groups.sorted(by: { $0.key < $1.key })
+        for (short, group) in groups.sorted(on: \.key)
         where ground.volumes.contains(short) && !taken.contains(short) {
             let paths: [String] = Set(group.map(\.path)).sorted()
             if paths.count == 1 { ofPaths[paths[0]] = short }

@@ -25,12 +25,12 @@ package enum RouteWeights {
         // Who is alone gets all.
         spec.weight = shares.isEmpty ? nil : own
         // The order in which they are named changes nothing.
-        spec.shares = shares.isEmpty ? nil : shares.sorted { $0.description < $1.description }
+        spec.shares = shares.isEmpty ? nil : shares.sorted(on: \.description)
     }
 
     /// `web-next=20`
     package static func parsed(_ text: String) throws(CLIError) -> (goal: String, weight: Int) {
-        let parts = text.split(separator: "=", omittingEmptySubsequences: false)
+        let parts = text.parts(between: "=")
         guard parts.count == 2, let weight = Int(parts[1]) else {
             throw .usage(
                 "invalid --weight `\(text)`: expected APP=NUMBER", hint: "--weight web=80 --weight web-next=20")
@@ -39,8 +39,8 @@ package enum RouteWeights {
     }
 
     private static func share(_ text: String, _ weight: Int) throws(CLIError) -> WebShare {
-        let halves = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-        let names = halves[0].split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+        let halves = text.parts(between: ":", maxSplits: 1)
+        let names = halves[0].parts(between: "/").map(String.init)
         let port = halves.count == 2 ? UInt16(halves[1]) : nil
         guard (1...2).contains(names.count), !names.contains(""), halves.count == 1 || port != nil else {
             throw .usage("invalid route target `\(text)`", hint: "use APP, APP/SERVICE or APP:PORT")

@@ -32,7 +32,7 @@ struct ServiceMapping: Sendable {
         self.sources = sources
         name = names[service.name] ?? ObjectName.make(service.name)
         let memory = service.temporary.map {
-            String(decoding: $0.utf8.prefix { $0 != UInt8(ascii: ":") }, as: UTF8.self)
+            String(utf8: $0.utf8.prefix { $0 != UInt8(ascii: ":") })
         }
         mounts = MountMapping(
             app: app, service: name, needsSeveralNodes: service.needsSeveralNodes,
@@ -50,7 +50,7 @@ struct ServiceMapping: Sendable {
         spec.replicas = service.replicas
         // An empty list takes the image's command, and no entry point at all.
         spec.entrypoint = service.entrypoint == [""] ? [] : service.entrypoint
-        spec.command = service.command.flatMap { $0.isEmpty ? nil : $0 }
+        spec.command = service.command?.nilIfEmpty
         spec.environment = environment()
         // `${UID}:${GID}` where one or both are not exported.
         spec.user = service.user.map { $0.hasSuffix(":") ? String($0.dropLast()) : $0 }.flatMap(Self.filled)
@@ -439,7 +439,7 @@ struct ServiceMapping: Sendable {
             noteImport(of: mount)
         }
         for (verdict, message) in borrowed.verdicts { say(verdict, "volumes_from", message) }
-        for (target, entry) in borrowed.mounts.sorted(by: { $0.key < $1.key }) {
+        for (target, entry) in borrowed.mounts.sorted(on: \.key) {
             let verdicts = mounts.add(entry.mount, of: names[entry.owner] ?? name)
             for (verdict, message) in verdicts { say(verdict, "volumes_from[\(target)]", message) }
             noteImport(of: entry.mount)
@@ -502,7 +502,7 @@ struct ServiceMapping: Sendable {
         // An unset variable leaves an empty entry, which Docker skips.
         func words(_ list: [String]) -> [String]? { filled(list.filter { !$0.isEmpty }) }
         let hosts = service.extraHosts.map { line in
-            let parts = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+            let parts = line.parts(between: "=", maxSplits: 1).map(String.init)
             return ExtraHost(name: parts[0], address: parts.count > 1 ? parts[1] : "")
         }
         let devices = service.devices.compactMap { device -> DeviceSpec? in
@@ -584,7 +584,7 @@ struct ServiceMapping: Sendable {
                 say(.changed, key, KeyTable.devices)
             }
         }
-        return reserved.isEmpty ? nil : reserved.values.sorted { $0.kind < $1.kind }
+        return reserved.isEmpty ? nil : reserved.values.sorted(on: \.kind)
     }
 
     // MARK: - All other keys
@@ -600,7 +600,7 @@ struct ServiceMapping: Sendable {
                 ["private", "shareable", ""].contains(service[key]?.text ?? "-") || service[key]?.bool == false
             say(isPlain && entry.verdict == .refused ? .honoured : entry.verdict, key, isPlain ? "" : entry.message)
         }
-        for (key, place) in service.resolved.sorted(by: { $0.key < $1.key }) { say(.honoured, key, "", at: place) }
+        for (key, place) in service.resolved.sorted(on: \.key) { say(.honoured, key, "", at: place) }
     }
 }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 internal import Model
 internal import Workers
 
@@ -47,9 +48,9 @@ extension ContainerdRuntime {
         guard let expression = mount.subPathExpression else { return mount.subPath }
         var variables: [String: String] = [:]
         for line in environment {
-            let parts = line.utf8.split(separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
+            let parts = line.utf8.parts(between: UInt8(ascii: "="), maxSplits: 1)
             guard parts.count == 2 else { continue }
-            variables[String(decoding: parts[0], as: UTF8.self)] = String(decoding: parts[1], as: UTF8.self)
+            variables[String(utf8: parts[0])] = String(utf8: parts[1])
         }
         // The value may hold a secret, so only the expression is quoted.
         let name = "subpath \(Validation.shown(expression))"

@@ -4,6 +4,7 @@ internal import CoreFoundation
 internal import FoundationEssentials
 internal import Glibc
 internal import HTTPClient
+internal import Idioms
 public import Logging
 public import Model
 package import Programs
@@ -31,7 +32,7 @@ public struct ContainerdRuntimeConfiguration: Sendable {
     /// Finds other sources that have an image.
     public var elsewhere: ImageSearch
     /// The kernel's name for the time since the machine was started; nil where it says none.
-    var boot: String? = ProcessIdentity.boot.isEmpty ? nil : ProcessIdentity.boot
+    var boot: String? = ProcessIdentity.boot.nilIfEmpty
 
     public init(
         dataDirectory: String,
@@ -219,7 +220,7 @@ public final class ContainerdRuntime: Runtime {
         if given == nil {
             var buffer = [CChar](repeating: 0, count: Int(PATH_MAX) + 1)
             let count = readlink("/proc/self/exe", &buffer, Int(PATH_MAX))
-            let own = String(decoding: buffer.prefix(max(0, count)).map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
+            let own = String(utf8: buffer.prefix(max(0, count)).map(UInt8.init(truncatingIfNeeded:)))
             path = String(own.prefix(upTo: own.lastIndex(of: "/") ?? own.startIndex)) + "/hivemind-log"
         }
         guard access(path, X_OK) == 0 else {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CoreFoundation
 internal import Glibc
+internal import Idioms
 internal import Programs
 
 /// One file of a task's log: `<attempt>.log` is being written, `<attempt>.log.1` was put aside, higher is older.
@@ -16,7 +17,7 @@ struct TaskLogFile: Hashable {
     }
 
     init?(name: String) {
-        let parts = name.split(separator: ".", omittingEmptySubsequences: false)
+        let parts = name.parts(between: ".")
         guard (2...3).contains(parts.count), parts[1] == "log", let attempt = Int(parts[0]), attempt >= 0 else {
             return nil
         }
@@ -46,7 +47,7 @@ struct TaskLogDirectory {
         defer { close(mark) }
         var digits = [UInt8](repeating: 0, count: 20)
         let count = read(mark, &digits, digits.count)
-        return Int64(String(decoding: digits.prefix(max(0, count)), as: UTF8.self)) ?? 0
+        return Int64(String(utf8: digits.prefix(max(0, count)))) ?? 0
     }
 
     /// Deletes all files of an attempt.

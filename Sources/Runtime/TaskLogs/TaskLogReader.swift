@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CoreFoundation
 internal import Glibc
+internal import Idioms
 internal import Model
 internal import Programs
 
@@ -200,10 +201,10 @@ final class TaskLogReader {
     private func append(_ line: TaskLogJoiner.Line, to lines: inout [TaskLogLine]) {
         var text: ArraySlice<UInt8> = line.text
         if let scope = query.scope {
-            guard scope.matches(String(decoding: text, as: UTF8.self)) else { return }
+            guard scope.matches(String(utf8: text)) else { return }
             if let tab = text.firstIndex(of: UInt8(ascii: "\t")) { text = text[(tab + 1)...] }
         }
-        if let pattern = query.pattern, !pattern.matches(String(decoding: text, as: UTF8.self)) { return }
+        if let pattern = query.pattern, !pattern.matches(String(utf8: text)) { return }
         if skip > 0 {
             skip -= 1
         } else if query.since.map({ line.at >= $0 }) ?? true {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
+internal import Idioms
 internal import Model
 
 /// One record of a log file: `<RFC 3339 with nanoseconds> <stdout|stderr> <F|P> <text>`.
@@ -75,7 +76,7 @@ struct TaskLogJoiner {
     /// What lacks its end: the writer is still at it, or was killed.
     mutating func rest() -> [Line] {
         defer { pending = [:] }
-        return pending.map { Line(at: $1.at, stream: $0, text: $1.text[...]) }.sorted { $0.at < $1.at }
+        return pending.map { Line(at: $1.at, stream: $0, text: $1.text[...]) }.sorted(on: \.at)
     }
 }
 
@@ -85,7 +86,7 @@ extension TaskLogLine {
             self.init(at: line.at, stream: line.stream, text: text)
         } else {
             self.init(
-                at: line.at, stream: line.stream, text: String(decoding: line.text, as: UTF8.self),
+                at: line.at, stream: line.stream, text: String(utf8: line.text),
                 bytes: Data(line.text).base64EncodedString())
         }
         if !line.hasNewline { partial = true }

@@ -14,7 +14,7 @@ public struct ContextFile: Sendable {
 
     /// Finds the directory. It reads no file yet.
     public init(environment: Environment) {
-        func setting(_ name: String) -> String? { environment(name).flatMap { $0.isEmpty ? nil : $0 } }
+        func setting(_ name: String) -> String? { environment(name)?.nilIfEmpty }
         directory = setting("HIVEMIND_CONFIG_DIR") ?? setting("HOME").map { "\($0)/.config/hivemind" }
     }
 
@@ -105,7 +105,7 @@ public struct ContextFile: Sendable {
     private static func fault(_ verb: String, _ path: String, _ number: Int32) -> CLIError {
         CLIError(
             number == EACCES || number == EPERM ? .permission : .general,
-            "cannot \(verb) \(path): \(String(cString: strerror(number)))",
+            "cannot \(verb) \(path): \(errorText(number))",
             hint: "check its permissions, or set HIVEMIND_CONFIG_DIR to another directory")
     }
 }

@@ -23,7 +23,7 @@ public struct IdentityFile: Sendable {
 
     /// As it is now: it is renewed while the container runs.
     public var token: String? {
-        let text = FileManager.default.contents(atPath: path).map { String(decoding: $0, as: UTF8.self) }
+        let text = fileContents(path).map { String(utf8: $0) }
         return text.map { String($0.filter { !$0.isWhitespace }) }.flatMap { $0.isEmpty ? nil : $0 }
     }
 }

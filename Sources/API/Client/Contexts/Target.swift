@@ -11,7 +11,7 @@ public enum Target: Hashable, Sendable {
     /// An explicit socket wins, then a context by flag, then the environment in the same order, then the context that was
     /// chosen with `context use`; else the socket of this machine's daemon.
     public static func chosen(socket: String?, context: String?, environment: Environment) throws(CLIError) -> Target {
-        func setting(_ name: String) -> String? { environment(name).flatMap { $0.isEmpty ? nil : $0 } }
+        func setting(_ name: String) -> String? { environment(name)?.nilIfEmpty }
         if let socket { return .socket(socket) }
         if let context { return try named(context, environment: environment) }
         if let socket = setting("HIVEMIND_SOCKET") { return .socket(socket) }

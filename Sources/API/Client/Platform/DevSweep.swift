@@ -36,25 +36,21 @@ package enum DevSweep {
     /// Control groups of ours a process is in.
     package static func groups(of process: pid_t) -> [String] {
         (KernelFile.text("/proc/\(process)/cgroup") ?? "").split(separator: "\n").compactMap { line in
-            let parts = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
+            let parts = line.parts(between: ":", maxSplits: 2)
             return parts.count == 3 && parts[2].contains("/hivemind") ? String(parts[2]) : nil
         }
     }
 
-    private static func names(in directory: String) -> [String] {
-        (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
-    }
-
     private static var hierarchies: [String] {
         let root = "/sys/fs/cgroup"
-        return [root] + names(in: root).map { "\(root)/\($0)" }
+        return [root] + directoryEntries(root).map { "\(root)/\($0)" }
     }
 
     /// Where containers were that had ended before: no process leads there. The kernel keeps those of others that run.
     package static func removeEmptyGroups(of node: String) {
         for root in hierarchies {
             let own = "\(root)/hivemind/\(node)"
-            for name in names(in: own) where name.hasPrefix("data-") { rmdir("\(own)/\(name)") }
+            for name in directoryEntries(own) where name.hasPrefix("data-") { rmdir("\(own)/\(name)") }
             rmdir(own)
             rmdir("\(root)/hivemind")
         }

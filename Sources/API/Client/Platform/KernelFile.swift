@@ -15,7 +15,7 @@ enum KernelFile {
             let count = read(file, &chunk, chunk.count)
             if count < 0 && errno == EINTR { continue }
             guard count >= 0 else { return nil }
-            if count == 0 { return String(decoding: bytes, as: UTF8.self) }
+            if count == 0 { return String(utf8: bytes) }
             bytes += chunk[0..<count]
         }
     }
@@ -32,12 +32,12 @@ enum KernelFile {
     }
 
     private static func unescaped(_ text: Substring) -> String {
-        let parts = text.split(separator: "\\", omittingEmptySubsequences: false)
+        let parts = text.parts(between: "\\")
         var bytes = Array((parts.first ?? "").utf8)
         for part in parts.dropFirst() {
             if let code = UInt8(part.prefix(3), radix: 8) { bytes.append(code) }
             bytes += part.dropFirst(3).utf8
         }
-        return String(decoding: bytes, as: UTF8.self)
+        return String(utf8: bytes)
     }
 }

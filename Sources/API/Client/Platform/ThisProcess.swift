@@ -8,7 +8,7 @@ package enum ThisProcess {
         var buffer = [CChar](repeating: 0, count: Int(PATH_MAX))
         let count = readlink("/proc/self/exe", &buffer, buffer.count)
         guard count > 0 else { return nil }
-        return String(decoding: buffer[..<count].map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+        return String(utf8: buffer[..<count].map { UInt8(truncatingIfNeeded: $0) })
     }
 
     package static func ignores(_ signal: Int32) -> Bool {

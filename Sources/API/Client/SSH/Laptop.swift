@@ -47,14 +47,14 @@ package final class Laptop: Sendable {
             throw Self.lost
         }
         UnixSocket.removeTimeout(of: connection)
-        let text: String = "\(token)\n\(String(decoding: json, as: UTF8.self))\n"
+        let text: String = "\(token)\n\(String(utf8: json))\n"
         guard writeAll(Array(text.utf8), to: connection) else { throw Self.lost }
         return connection
     }
 
     package static func answer<Answer: Decodable>(on connection: Int32) throws(CLIError) -> Answer {
         guard let (kind, bytes) = frame(on: connection) else { throw lost }
-        guard kind == 0 else { throw CLIError(.general, String(decoding: bytes, as: UTF8.self).printable) }
+        guard kind == 0 else { throw CLIError(.general, String(utf8: bytes).printable) }
         do { return try JSON.decodeExact(Answer.self, from: Data(bytes)) } catch {
             throw CLIError(.general, "cannot read the launcher's answer", hint: "use the launcher of this release")
         }
@@ -90,7 +90,7 @@ package final class Laptop: Sendable {
         let connection: Int32 = try open("ssh", [destination.description, mode])
         _ = PlainThread.start { SSHRelay.copy(STDIN_FILENO, to: connection) }
         while let (kind, bytes) = Self.frame(on: connection) {
-            guard kind != 0 else { return Int32(String(decoding: bytes, as: UTF8.self)) ?? 255 }
+            guard kind != 0 else { return Int32(String(utf8: bytes)) ?? 255 }
             _ = writeAll(bytes, to: Int32(kind))
         }
         return 255

@@ -24,7 +24,7 @@ package enum SSHRelay {
         let socket: Int32 = UnixSocket.connected(to: path)
         guard socket >= 0 else {
             let text: String =
-                "error: cannot connect to the Docker socket \(path): \(String(cString: strerror(-socket)))\n"
+                "error: cannot connect to the Docker socket \(path): \(errorText(-socket))\n"
             _ = writeAll(Array(text.utf8), to: STDERR_FILENO)
             return CLIExitStatus.connection.rawValue
         }

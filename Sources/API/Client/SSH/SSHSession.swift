@@ -111,7 +111,7 @@ package final class SSHSession: Sendable {
             } else if byte != UInt8(ascii: "\n") {
                 if line.count < 4096 { line.append(byte) }
             } else if line.starts(with: Self.marker.utf8) {
-                return String(decoding: line.dropFirst(Self.marker.utf8.count), as: UTF8.self)
+                return String(utf8: line.dropFirst(Self.marker.utf8.count))
             } else {
                 line = []
                 if ContinuousClock.now > deadline { throw timeout }
@@ -158,14 +158,14 @@ package final class SSHSession: Sendable {
         }
         let error: CLIError = try await failure()
         guard status.withLock({ $0 }) == 0 else { throw error }
-        return String(decoding: output, as: UTF8.self)
+        return String(utf8: output)
     }
 
     private func failure() async throws -> CLIError {
         let deadline: ContinuousClock.Instant = .now + .seconds(30)
         while !hasEnded { try await pause(until: deadline) }
         readErrors()
-        let output: String = String(decoding: errorOutput.withLock { $0 }, as: UTF8.self)
+        let output: String = String(utf8: errorOutput.withLock { $0 })
         return SSHFailure.error(status: status.withLock { $0 } ?? 255, output: output, destination)
     }
 
@@ -190,7 +190,7 @@ package final class SSHSession: Sendable {
     /// Uses `errno`.
     static func systemError(_ action: String) -> CLIError {
         CLIError(
-            .general, "cannot \(action): \(String(cString: strerror(errno)))",
+            .general, "cannot \(action): \(errorText(errno))",
             hint: "check TMPDIR and the limits of this shell: ulimit -a")
     }
 }

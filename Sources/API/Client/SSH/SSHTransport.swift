@@ -46,7 +46,7 @@ package struct SSHTransport: Transport {
         let state: String = number == ENOENT || number == ECONNREFUSED ? "is not running" : "is not reachable"
         return CLIError(
             .connection,
-            "\(destination): the daemon \(state): \(tunnel.remoteSocket): \(String(cString: strerror(number)))",
+            "\(destination): the daemon \(state): \(tunnel.remoteSocket): \(errorText(number))",
             hint: "start it there with `systemctl start hivemind`, or name its socket: ssh://user@host/PATH")
     }
 

@@ -85,7 +85,7 @@ final class SSHTunnel: Sendable {
         let parent: String = own.hasPrefix("/") && own.utf8.count < 70 && !own.contains(":") ? own : "/tmp"
         var template: [CChar] = Array("\(parent)/hivemind-ssh-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else { throw SSHSession.systemError("create a directory in \(parent)") }
-        return String(decoding: template.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+        return String(utf8: template.dropLast().map { UInt8(truncatingIfNeeded: $0) })
     }
 }
 

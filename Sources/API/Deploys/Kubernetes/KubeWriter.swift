@@ -139,7 +139,7 @@ package struct KubeWriter: Sendable {
     }
 
     private func finish(_ pending: inout [Int: Pending]) async throws {
-        for (_, app) in pending.sorted(by: { $0.key < $1.key }) {
+        for (_, app) in pending.sorted(on: \.key) {
             // Without --timeout, wait as long as the release may take.
             let checks = app.app.services.flatMap(\.containers).compactMap(\.health)
             let slowest = Duration.milliseconds((checks.map(\.patienceMilliseconds).max() ?? 0) + 60_000)

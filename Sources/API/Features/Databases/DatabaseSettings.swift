@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 package import Model
 
 /// The parameters that a database cannot run with. `replica/configuration.py` applies the same rules to PostgreSQL's files.
@@ -18,7 +19,7 @@ package enum DatabaseSettings {
     /// - Parameter present: the command that runs. Earlier releases ignored some settings, so those in it stay accepted.
     package static func check(_ command: [String]?, present: [String]?) throws(Problem) {
         let known: [String: String] = parameters(in: present ?? [])
-        for (name, value) in parameters(in: command ?? []).sorted(by: { $0.key < $1.key }) where known[name] != value {
+        for (name, value) in parameters(in: command ?? []).sorted(on: \.key) where known[name] != value {
             let subject: String = "a database cannot run with \(Validation.shown("\(name)=\(value)"))"
             if let least = minimums[name], let number = Int(value), number < least {
                 throw Problem(.invalidSpec, "\(subject): replication needs more", hint: "use at least \(least)").at(
@@ -40,7 +41,7 @@ package enum DatabaseSettings {
         while let word = words.popFirst() {
             guard let prefix = prefixes[word.prefix(2)] else { continue }
             let text: String = prefix + (word.count > 2 ? String(word.dropFirst(2)) : words.popFirst() ?? "")
-            let parts: [Substring] = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            let parts: [Substring] = text.parts(between: "=", maxSplits: 1)
             guard parts.count == 2 else { continue }
             found[String(parts[0].lowercased().map { $0 == "-" ? "_" : $0 })] = String(parts[1])
         }

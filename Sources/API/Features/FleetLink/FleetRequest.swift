@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 package import Model
 
 /// `PUT /v1/fleet`
@@ -73,7 +74,7 @@ package enum HubAddress {
         let invalid = Problem(
             .badRequest, "the hub's URL is invalid",
             hint: "write it like https://hub.example.com, without a user name or a query")
-        let parts: [Substring] = text.split(separator: "/", omittingEmptySubsequences: false)
+        let parts: [Substring] = text.parts(between: "/")
         guard parts.count > 2, ["http:", "https:"].contains(parts[0]), parts[1].isEmpty, text.utf8.count <= 1024,
             percentEncoded(text, keeping: ":/[]") == text
         else { throw invalid }
@@ -84,7 +85,7 @@ package enum HubAddress {
         guard !host.isEmpty, port.isEmpty || (port.hasPrefix(":") && (UInt16(port.dropFirst()) ?? 0) > 0) else {
             throw invalid
         }
-        let numbers: [UInt8?] = host.split(separator: ".", omittingEmptySubsequences: false).map { UInt8($0) }
+        let numbers: [UInt8?] = host.parts(between: ".").map { UInt8($0) }
         let isLoopback: Bool =
             ["localhost", "[::1]"].contains(host)
             || (host.hasPrefix("127.") && numbers.count == 4 && !numbers.contains(nil))

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import Idioms
 package import Model
 
 /// An installed chart with its history. It contains no secrets.
@@ -124,7 +125,7 @@ package struct HelmObject: Hashable, Codable, Sendable {
     }
 
     package init?(id: String) {
-        let parts = id.split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false).map(String.init)
+        let parts = id.parts(between: "/", maxSplits: 2).map(String.init)
         guard parts.count == 3, let kind = Kind(rawValue: parts[0]) else { return nil }
         self.init(kind, parts[1], parts[2])
     }

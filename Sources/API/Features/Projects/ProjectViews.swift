@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import Idioms
 package import Model
 
 /// `GET /v1/apps/{name}/project`
@@ -129,9 +130,9 @@ package struct ProjectDomain: Hashable, Sendable {
     }
 
     package init(_ text: String) throws(Problem) {
-        let halves: [Substring] = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        let halves: [Substring] = text.parts(between: "=", maxSplits: 1)
         let target: [Substring] =
-            halves.count == 2 ? halves[1].split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false) : []
+            halves.count == 2 ? halves[1].parts(between: ":", maxSplits: 1) : []
         address = try WebAddress(String(halves[0]))
         service = target.first.flatMap { $0.isEmpty ? nil : String($0) }
         port = target.count == 2 ? UInt16(target[1]) : nil

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 /// Reads the regular expressions of JavaScript and Go, without lookaround and backreferences.
 struct RegexParser {
@@ -82,7 +83,7 @@ struct RegexParser {
         var ahead: RegexParser = self
         // Searching further for the closing brace would take quadratic time.
         guard ahead.take("{"), ahead.rest.first(where: { !"0123456789,+-".unicodeScalars.contains($0) }) == "}",
-            let bounds = ahead.take(until: "}")?.split(separator: ",", omittingEmptySubsequences: false),
+            let bounds = ahead.take(until: "}")?.parts(between: ","),
             bounds.count <= 2, let least = UInt32(bounds[0]), let last = bounds.last,
             last.isEmpty || UInt32(last) != nil
         else { return nil }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Idioms
 internal import Model
 
 /// Applies the nodes of a schema to a value. It counts its work, and stops when the budget is spent.
@@ -70,7 +71,7 @@ struct SchemaChecker {
                 try spend(standard.cost * Self.visitCost)
                 members[name] = standard
             }
-            for (name, member) in members.sorted(by: { $0.key < $1.key }) {
+            for (name, member) in members.sorted(on: \.key) {
                 if node.isResource, ["apiVersion", "kind", "metadata"].contains(name) { continue }
                 let children: [Int] = try schemas(of: name, in: node)
                 if isStrict, children.isEmpty, !node.keepsUnknownFields { fail("is an unknown field", field: name) }
@@ -139,7 +140,7 @@ struct SchemaChecker {
         }
         if let members = value.members {
             try spend(Self.visitCost * members.count)
-            for (name, member) in members.sorted(by: { $0.key < $1.key }) {
+            for (name, member) in members.sorted(on: \.key) {
                 path.append(.field(name))
                 for child in try schemas(of: name, in: node) { try check(member, child) }
                 path.removeLast()

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Idioms
 internal import Model
 
 /// Turns a schema into nodes. Each keyword is checked, is an annotation, gets a warning, or is rejected.
@@ -52,7 +53,7 @@ struct SchemaCompiler {
     init(document: JSONValue) { self.document = document }
 
     var warnings: [String] {
-        let lines: [String] = skipped.sorted { $0.key < $1.key }.map { what, places in
+        let lines: [String] = skipped.sorted(on: \.key).map { what, places in
             let more: String = places.count > 1 ? " and in \(plural(places.count - 1, "more place"))" : ""
             return "\(what) is not checked (at \(places.pointer.suffix(160))\(more))"
         }
@@ -87,7 +88,7 @@ struct SchemaCompiler {
         case .bool(true): node.keepsUnknownFields = true
         case .bool(false): node.rules = [.never]
         case .object(let keywords):
-            for (keyword, argument) in keywords.sorted(by: { $0.key < $1.key }) {
+            for (keyword, argument) in keywords.sorted(on: \.key) {
                 try add(keyword, argument, of: keywords, at: pointer, to: &node)
             }
         default: throw Fault(path: pointer, message: "must be a schema: an object, true or false")
@@ -250,7 +251,7 @@ struct SchemaCompiler {
         var found: JSONValue? = document
         // `0`, `00` and `+0` name one item. Each spelling would otherwise compile it again.
         var canonical: String = "#"
-        for part in target.split(separator: "/", omittingEmptySubsequences: false).dropFirst() {
+        for part in target.parts(between: "/").dropFirst() {
             let name: String = part.replacing("~1", with: "/").replacing("~0", with: "~").description
             if let list = found?.array, let index = Int(name), list.indices.contains(index) {
                 found = list[index]
@@ -300,7 +301,7 @@ struct SchemaCompiler {
         guard members.keys.allSatisfy({ $0.utf8.count <= 256 }) else {
             throw Fault(path: here, message: "has a name that is longer than 256 bytes")
         }
-        return members.sorted { $0.key < $1.key }
+        return members.sorted(on: \.key)
     }
 
     private func names(_ value: JSONValue, _ here: String) throws(Fault) -> [String] {

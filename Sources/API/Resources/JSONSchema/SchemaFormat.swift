@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Idioms
 internal import Model
 
 /// The values of `format` that are checked.
@@ -19,7 +20,7 @@ enum SchemaFormat: String, Sendable {
         case .ipv4: return IPv4Address(text) != nil
         case .ipv6: return IPv6Address(text) != nil
         case .uuid:
-            let groups: [Substring] = text.split(separator: "-", omittingEmptySubsequences: false)
+            let groups: [Substring] = text.parts(between: "-")
             return groups.map(\.utf8.count) == [8, 4, 4, 4, 12]
                 && text.allSatisfy { $0 == "-" || $0.isASCII && $0.isHexDigit }
         case .int32, .int64, .float, .double: return true

@@ -54,7 +54,7 @@ package struct PortCommand: AsyncParsableCommand {
 
     private func wanted() throws(CLIError) -> (UInt16, PortProtocol)? {
         guard let port else { return nil }
-        let parts = port.split(separator: "/", omittingEmptySubsequences: false)
+        let parts = port.parts(between: "/")
         let kind = parts.count > 1 ? PortProtocol(rawValue: parts[1].lowercased()) : PortProtocol(rawValue: kind)
         guard parts.count < 3, let number = UInt16(parts[0]), number > 0, let kind else {
             throw .usage("invalid port `\(port)`", hint: "use a value such as 80 or 53/udp")

@@ -67,7 +67,7 @@ package struct WaitCommand: AsyncParsableCommand {
                 var last: [String: TaskView] = [:]
                 for task in try await target.tasks(client, all: true)
                 where task.createdAt >= last[task.place]?.createdAt ?? task.createdAt { last[task.place] = task }
-                return last.values.sorted { $0.place < $1.place }
+                return last.values.sorted(on: \.place)
             } catch let error as CLIError where error.exit == .notFound {
                 let app = try await client.call(AppAPI.get, target.app)
                 guard app.value.status == .deploying else { throw error }

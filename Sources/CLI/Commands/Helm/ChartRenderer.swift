@@ -135,7 +135,7 @@ struct ChartRenderer: Sendable {
             if ![S_IFREG, S_IFDIR].contains(status.st_mode & S_IFMT) { unlink("\(target)/\(name)") }
         }
         let names: [String] = try FileManager.default.contentsOfDirectory(atPath: target).sorted()
-        guard let name = names.first(where: { FileManager.default.fileExists(atPath: "\(target)/\($0)/Chart.yaml") })
+        guard let name = names.first(where: { pathExists("\(target)/\($0)/Chart.yaml") })
         else { throw CLIError.usage("chart `\(chart)` has no Chart.yaml") }
         return "chart/\(name)"
     }
@@ -144,7 +144,7 @@ struct ChartRenderer: Sendable {
     private func definitions(in path: String) throws -> [Value] {
         try FileManager.default.subpathsOfDirectory(atPath: path).flatMap { name -> [Value] in
             guard "/\(name)".contains("/crds/"), !"/\(name)".contains("/templates/"),
-                let bytes: Data = FileManager.default.contents(atPath: "\(path)/\(name)")
+                let bytes: Data = fileContents("\(path)/\(name)")
             else { return [] }
             return (try? PlainDocuments.read(Array(bytes), file: name)) ?? []
         }
@@ -158,7 +158,7 @@ struct ChartRenderer: Sendable {
         unlink("\(path)/.helmignore")
         for name in try FileManager.default.subpathsOfDirectory(atPath: path)
         where "/\(name)".contains("/templates/") {
-            guard let bytes: Data = FileManager.default.contents(atPath: "\(path)/\(name)"),
+            guard let bytes: Data = fileContents("\(path)/\(name)"),
                 bytes.firstRange(of: "lookup".utf8) != nil
             else { continue }
             let rewritten: [UInt8] = HelmLookup.rewrite(Array(bytes))
@@ -173,7 +173,7 @@ struct ChartRenderer: Sendable {
         let description: String = #"dict "name" .Chart.Name "version" .Chart.Version "app_version" .Chart.AppVersion"#
         try helm.write(
             Self.export("chart", "\(description) | toJson").utf8, to: "\(root)/templates/0-hivemind-chart.yaml")
-        guard FileManager.default.fileExists(atPath: "\(path)/templates/NOTES.txt") else { return usesLookup }
+        guard pathExists("\(path)/templates/NOTES.txt") else { return usesLookup }
         try helm.write(
             Self.export("notes", #"include (print .Template.BasePath "/NOTES.txt") ."#).utf8,
             to: "\(root)/templates/0-hivemind-notes.yaml")
@@ -187,11 +187,11 @@ struct ChartRenderer: Sendable {
 
     /// Removes the document of `export` from Helm's output, and returns its text.
     private static func take(_ name: String, from output: inout String) -> String {
-        var lines: [Substring] = output.split(separator: "\n", omittingEmptySubsequences: false)
+        var lines: [Substring] = output.parts(between: "\n")
         guard let end: Int = lines.firstIndex(where: { $0.hasPrefix("hivemind-\(name): ") }) else { return "" }
         let encoded: String = String(lines[end].drop { $0 != "\"" }.filter { $0 != "\"" })
         lines.removeSubrange((lines[..<end].lastIndex(of: "---") ?? end)...end)
         output = lines.joined(separator: "\n")
-        return String(decoding: Data(base64Encoded: encoded) ?? Data(), as: UTF8.self)
+        return String(utf8: Data(base64Encoded: encoded) ?? Data())
     }
 }

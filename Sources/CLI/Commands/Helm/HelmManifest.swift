@@ -78,7 +78,7 @@ extension HelmManifest {
 
     private static func fixedDefinitions(in manifest: String) throws -> [String] {
         var sources: [Substring] = [], isFixed: Bool = false
-        for line in manifest.split(separator: "\n", omittingEmptySubsequences: false) {
+        for line in manifest.parts(between: "\n") {
             if line.hasPrefix("# Source: ") { isFixed = line.contains("crds/") && !line.contains("/templates/") }
             if isFixed { sources.append(line) }
         }

@@ -76,11 +76,11 @@ struct HelmProgram: Sendable {
             throw CLIError(.timeout, "cannot \(task): helm did not finish within 5 minutes; nothing was changed")
         }
         guard !isTooLong else { throw CLIError.usage("cannot \(task): the output is larger than 16 MiB") }
-        if status == 0 { return String(decoding: output, as: UTF8.self) }
+        if status == 0 { return String(utf8: output) }
         if status == 128 + SIGINT { throw CLIError(.interrupted, "interrupted; nothing was changed") }
-        var text: String = String(decoding: FileManager.default.contents(atPath: errors) ?? Data(), as: UTF8.self)
+        var text: String = String(utf8: fileContents(errors) ?? Data())
         // `helm repo update` prints the cause on standard output, after a greeting.
-        if arguments.first == "repo" { text += String(decoding: output.drop { $0 != 10 }, as: UTF8.self) }
+        if arguments.first == "repo" { text += String(utf8: output.drop { $0 != 10 }) }
         let lines: [String] = text.replacing("\(directory)/", with: "").split(separator: "\n")
             .filter { !$0.hasPrefix("Use --debug") }.suffix(30).map { String($0.trimmingPrefix("Error: ")).printable }
         throw CLIError(

@@ -56,7 +56,7 @@ package struct TimelineCommand: AsyncParsableCommand {
     /// The last time clocks showed `03:10`, in UTC; or a whole time.
     static func moment(_ text: String, now: Timestamp) throws -> Timestamp {
         if let time = Timestamp(text) { return time }
-        let parts = text.split(separator: ":", omittingEmptySubsequences: false).map { Int64($0) }
+        let parts = text.parts(between: ":").map { Int64($0) }
         guard (2...3).contains(parts.count), let hour = parts[0], let minute = parts[1],
             (0..<24).contains(hour), (0..<60).contains(minute), let second = parts.count == 3 ? parts[2] : 0,
             (0..<60).contains(second)

@@ -164,7 +164,7 @@ enum ProcessColumn: String, CaseIterable {
             }
             columns.append(column)
         }
-        return columns.isEmpty ? nil : columns
+        return columns.nilIfEmpty
     }
 
     var column: Table.Column {

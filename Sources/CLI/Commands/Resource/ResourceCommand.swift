@@ -35,7 +35,7 @@ struct ResourceWords {
 
     init(_ words: [String]) throws(CLIError) {
         let pairs: [[Substring]] = words.map {
-            $0.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+            $0.parts(between: "/", maxSplits: 1)
         }
         kind = String(pairs.first?.first ?? "")
         let isPaired: Bool = pairs.first?.count == 2

@@ -82,7 +82,7 @@ struct ResourceDefine: AsyncParsableCommand {
 
     /// `Website` is a kind; `websites` is a plural, from which the kind is guessed.
     private func request(_ name: String, schema: JSONValue) -> JSONValue {
-        let parts: [Substring] = name.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
+        let parts: [Substring] = name.parts(between: ".", maxSplits: 1)
         var kind: String = String(parts[0])
         var members: [String: JSONValue] = ["schema": schema, "short_names": .array(shortName.map { .text($0) })]
         if kind == kind.lowercased() {

@@ -70,7 +70,7 @@ struct ChangePrinter: Sendable {
                     (hasConnected, isReported) = (true, false)
                     buffer += piece
                     while let end = buffer.firstIndex(of: UInt8(ascii: "\n")) {
-                        let line: JSONValue? = JSONValue(parsing: String(decoding: buffer[..<end], as: UTF8.self))
+                        let line: JSONValue? = JSONValue(parsing: String(utf8: buffer[..<end]))
                         buffer.removeSubrange(...end)
                         guard let event = line.flatMap({ WatchEvent($0) }) else { continue }
                         try print(event)

@@ -15,7 +15,7 @@ package enum KindName {
     package static func meant(_ words: [String], _ client: Client) async throws -> [String] {
         var meant: [String] = []
         for word in words {
-            let parts = word.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+            let parts = word.parts(between: "/").map(String.init)
             guard parts.count == 2, kinds.contains(withoutGroup(parts[0])), !parts[1].isEmpty,
                 try await !isApp(parts[0], client)
             else {

@@ -76,7 +76,7 @@ package enum ModelText {
         // Names of files are the hub's: none that a shell would understand otherwise is suggested.
         let file = ggufFiles(view).first { path in
             !path.hasPrefix("-")
-                && path.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_./".contains($0)) }
+                && path.allSatisfy { $0.isASCIIAlphanumeric(or: "-_./") }
         }
         // No runtime that we know reads ONNX.
         let paths = view.files?.map(\.path) ?? []

@@ -43,8 +43,8 @@ package struct ServiceFlags: Sendable {
             spec.options?.unconfined = lifted
         }
         spec.resources.reservedDevices = try container.reservations()
-        spec.aliases = container.alias.isEmpty ? nil : container.alias
-        spec.networks = container.networkNames.isEmpty ? nil : container.networkNames
+        spec.aliases = container.alias.nilIfEmpty
+        spec.networks = container.networkNames.nilIfEmpty
         spec.dependsOn = try container.dependencies()
         spec.update = update
         spec.identity = container.identity?.role

@@ -22,7 +22,7 @@ package struct ServiceChoice: ParsableArguments {
         guard service != nil || names.contains(where: { $0.contains("/") }) else { return nil }
         var parts: [ServiceLife.Part] = []
         for name in names {
-            let words = name.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+            let words = name.parts(between: "/").map(String.init)
             guard words.count <= 2, !words.contains("") else {
                 throw .usage("invalid service name `\(name)`", hint: "use APP/SERVICE, or APP --service SERVICE")
             }

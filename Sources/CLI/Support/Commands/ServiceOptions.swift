@@ -156,7 +156,7 @@ package struct ServiceOptions: ParsableArguments {
             image: image,
             replicas: replicas,
             entrypoint: entrypoint.isEmpty ? nil : entrypoint.filter { !$0.isEmpty },
-            command: command.isEmpty ? nil : command,
+            command: command.nilIfEmpty,
             environment: try variables(terminal),
             user: user,
             workingDirectory: workdir,

@@ -27,7 +27,7 @@ package struct TaskTarget: Hashable, Sendable {
             replica = number
             rest = rest[..<dot]
         }
-        let parts = rest.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+        let parts = rest.parts(between: "/").map(String.init)
         guard parts.count <= 2, !parts.contains("") else {
             throw .usage("invalid task name `\(text)`", hint: "use APP, APP/SERVICE, APP.N or a task ID")
         }

@@ -297,7 +297,7 @@ package enum InputSource: Sendable, Hashable {
 
     private func failure(_ number: Int32) -> CLIError {
         CLIError(
-            .general, "cannot read \(name): \(String(cString: strerror(number)))",
+            .general, "cannot read \(name): \(errorText(number))",
             hint: "check the path and its permissions"
         )
     }

@@ -89,7 +89,7 @@ package final class BuildDirectory: Sendable {
             hasEnded = waitpid(pid, &status, WNOHANG) != 0
             while offset < Self.outputBytesMax, case let count = pread(output, &bytes, 1 << 16, offset), count > 0 {
                 offset += count
-                let text: String = String(decoding: bytes[..<count], as: UTF8.self)
+                let text: String = String(utf8: bytes[..<count])
                 tail = String((tail + text).suffix(1000))
                 try await show(text)
             }

@@ -76,7 +76,7 @@ struct BuildxRun: Sendable {
             group.addTask {
                 for await bytes in lines {
                     // Buildx colours its warnings even without a terminal.
-                    let text: String = String(decoding: bytes, as: UTF8.self).replacingBytes("\u{1B}[33m", with: "")
+                    let text: String = String(utf8: bytes).replacingBytes("\u{1B}[33m", with: "")
                     try await log(text.replacingBytes("\u{1B}[0m", with: ""))
                 }
                 return nil
@@ -121,7 +121,7 @@ struct BuildxRun: Sendable {
         let outcome = try await Self.run(job, for: request, to: "unpacking the build context")
         unlink(archive)
         guard outcome.status == 0 else {
-            let reason = String(decoding: outcome.log.prefix { $0 != 10 }.prefix(300), as: UTF8.self)
+            let reason = String(utf8: outcome.log.prefix { $0 != 10 }.prefix(300))
             throw Problem(.badRequest, "cannot unpack the build context: \(reason)")
         }
         return try request.unpacked(into: files)
@@ -146,6 +146,6 @@ struct BuildxRun: Sendable {
         defer { close(file) }
         var bytes: [UInt8] = [UInt8](repeating: 0, count: ImageBuild.textBytesMax + 1)
         let count: Int = Glibc.read(file, &bytes, ImageBuild.textBytesMax + 1)
-        return (0...ImageBuild.textBytesMax).contains(count) ? String(decoding: bytes[..<count], as: UTF8.self) : nil
+        return (0...ImageBuild.textBytesMax).contains(count) ? String(utf8: bytes[..<count]) : nil
     }
 }

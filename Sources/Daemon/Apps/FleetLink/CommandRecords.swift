@@ -62,7 +62,7 @@ struct CommandRecords: Sendable {
     }
 
     private func rows() async throws -> [Stored] {
-        try await backend.state.read { try $0.list(Self.records) }.sorted { $0.version < $1.version }
+        try await backend.state.read { try $0.list(Self.records) }.sorted(on: \.version)
     }
 
     private func propose(_ items: [ChangeRecords.Item], request: String?) async throws

@@ -193,7 +193,7 @@ struct CommandWork: Sendable {
         let reply: LocalReply = await api.call(call, as: caller, bytesMax: FleetLimits.outputBytesMax)
         var result = CommandResult(success: true)
         do { try reply.check() } catch let problem as Problem { result = .failure(explained(problem)) }
-        result.output = String(decoding: reply.body, as: UTF8.self)
+        result.output = String(utf8: reply.body)
         result.metadata = ["status": .integer(Int64(reply.status)), "truncated": .bool(reply.isTruncated)]
         return result
     }
@@ -203,7 +203,7 @@ struct CommandWork: Sendable {
             return .failure(
                 "unsupported command \(Validation.shown(payload["type"]?.text ?? "")); only `logs` is supported")
         }
-        func target(_ field: String) -> String? { payload["target"]?[field]?.text.flatMap { $0.isEmpty ? nil : $0 } }
+        func target(_ field: String) -> String? { payload["target"]?[field]?.text?.nilIfEmpty }
         guard let name = target("name") else { return .failure("invalid payload: `target.name` is required") }
         let given: String = payload.member(["args", "lines"]).plainText
         guard let lines = Int(given.isEmpty ? "100" : given), lines >= 0 else {
@@ -228,11 +228,11 @@ struct CommandWork: Sendable {
     private static func text(of reply: LocalReply) throws -> CommandResult {
         try reply.check()
         let end: Int = reply.body.lastIndex(of: UInt8(ascii: "\n")) ?? 0
-        let lines: [AppLogLine] = try AppLogLine.lines(of: String(decoding: reply.body[..<end], as: UTF8.self))
+        let lines: [AppLogLine] = try AppLogLine.lines(of: String(utf8: reply.body[..<end]))
         let text: String = lines.map { ($0.notice.map { "hivemind: \($0)" } ?? $0.text) + "\n" }.joined()
         let kept: Int = FleetLimits.outputBytesMax - 100
         guard reply.isTruncated || text.utf8.count > kept else { return .success(text) }
         return .success(
-            String(decoding: text.utf8.prefix(kept), as: UTF8.self) + "\n[truncated: request fewer lines]\n")
+            String(utf8: text.utf8.prefix(kept)) + "\n[truncated: request fewer lines]\n")
     }
 }

@@ -121,7 +121,7 @@ final class HubConnection: Sendable {
     /// An empty body counts as `null`.
     private func json(_ body: [UInt8]) throws -> JSONValue {
         if body.allSatisfy({ $0 <= 32 }) { return .null }
-        guard let value = JSONValue(parsing: String(decoding: body, as: UTF8.self)) else {
+        guard let value = JSONValue(parsing: String(utf8: body)) else {
             throw unusable("is not JSON")
         }
         return value
@@ -154,7 +154,7 @@ final class HubConnection: Sendable {
     }
 
     private func failure(_ response: HTTPResponse, of call: Call) -> FleetPlan.Failure {
-        let body: JSONValue? = JSONValue(parsing: String(decoding: response.body, as: UTF8.self))
+        let body: JSONValue? = JSONValue(parsing: String(utf8: response.body))
         let reason: String? = ["detail", "error", "message"].compactMap { body?[$0]?.text }.first
         var detail: String = "the `\(call.rawValue)` call to the hub at \(link.url) failed"
         var hint: String = body?["hint"]?.text.map(shown) ?? "check the hub's log"

@@ -52,4 +52,4 @@ struct StoredLink: Codable, Sendable {
     }
 }
 
-func jsonText(_ value: some Encodable) throws -> String { String(decoding: try JSON.encodeExact(value), as: UTF8.self) }
+func jsonText(_ value: some Encodable) throws -> String { String(utf8: try JSON.encodeExact(value)) }

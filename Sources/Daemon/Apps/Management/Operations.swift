@@ -145,8 +145,8 @@ package final class Operations: Sendable {
             return view
         }
         let (failures, warnings): ([Reason], [Reason]) = (parts.flatMap(\.failures), parts.flatMap(\.warnings))
-        view.failures = failures.isEmpty ? nil : failures
-        view.warnings = warnings.isEmpty ? nil : warnings
+        view.failures = failures.nilIfEmpty
+        view.warnings = warnings.nilIfEmpty
         view.notes = parts.flatMap(\.notes)
         return view
     }

@@ -30,7 +30,7 @@ struct LocalTransport: Transport {
         let reply = await Task.detached { [call] in await api.call(call, as: sender) }.value
         let headers = reply.headers.map { ($0.name.canonicalName, $0.value) }
         return APIClient.APIReply(
-            status: reply.status, headers: Dictionary(headers) { first, _ in first }, body: reply.body)
+            status: reply.status, headers: Dictionary(keepingFirst: headers), body: reply.body)
     }
 
     /// A run reads only the ends of logs, so the whole reply is one piece.

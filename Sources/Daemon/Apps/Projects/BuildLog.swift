@@ -109,14 +109,14 @@ final class BuildLog: Sendable {
         state.withLock { state in
             var view: BuildLogView = state.view
             let count: Int = id == view.id ? view.end - min(max(0, after), view.end) : view.end
-            view.text = String(decoding: state.tail.suffix(min(count, Self.bytesMax)), as: UTF8.self)
+            view.text = String(utf8: state.tail.suffix(min(count, Self.bytesMax)))
             return view
         }
     }
 
     private func flush(_ count: Int, _ input: inout Input) {
         guard count > 0, let secrets = input.secrets else { return }
-        let text: String = secrets.hide(in: String(decoding: input.pending[..<count], as: UTF8.self))
+        let text: String = secrets.hide(in: String(utf8: input.pending[..<count]))
         input.pending.removeFirst(count)
         state.withLock { state in
             state.tail += text.utf8

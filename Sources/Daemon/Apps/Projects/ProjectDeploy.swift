@@ -191,7 +191,7 @@ package struct ProjectDeploy: Sendable {
     private func build(_ images: [ImageBuild]) async throws -> [String: String] {
         guard !images.isEmpty else { return [:] }
         let secrets: [Secret] = images.flatMap(\.secrets.values).map {
-            Secret(String(decoding: $0.bytes, as: UTF8.self))
+            Secret(String(utf8: $0.bytes))
         }
         let live: BuildLog = BuildLog.begin(for: job.app, on: backend, hiding: secrets + passwords(in: job.env))
         var result: BuildLogView.State = .failed
@@ -247,10 +247,10 @@ package struct ProjectDeploy: Sendable {
             }
             // Viewers can read the log of a git source, and a hub stores the errors of its deploys.
             let secrets: [Secret] = image.secrets.values.map { value in
-                Secret(String(decoding: value.bytes.reversed().drop { $0 <= 32 }.reversed(), as: UTF8.self))
+                Secret(String(utf8: value.bytes.reversed().drop { $0 <= 32 }.reversed()))
             }
             problem.detail = Secret.hide(secrets, in: problem.detail)
-            let tail: String = String(decoding: log.state.withLock { $0.tail }, as: UTF8.self)
+            let tail: String = String(utf8: log.state.withLock { $0.tail })
             throw Failure(problem: problem, buildLog: Array(Secret.hide(secrets, in: tail).utf8))
         }
     }

@@ -32,7 +32,7 @@ enum ProjectUpload {
         for pair in try request.values("env") {
             guard let equals: String.Index = pair.utf8.firstIndex(of: UInt8(ascii: "=")), equals != pair.startIndex
             else { throw Problem(.badRequest, "parameter `env` must be NAME=VALUE", hint: "write ?env=TAG=1.27") }
-            job.variables[String(pair[..<equals])] = String(decoding: pair.utf8[equals...].dropFirst(), as: UTF8.self)
+            job.variables[String(pair[..<equals])] = String(utf8: pair.utf8[equals...].dropFirst())
         }
         guard max(job.paths.count, job.profiles.count, job.variables.count) <= valuesMax else {
             throw Problem(.badRequest, "`file`, `profile` and `env` can each be given at most \(valuesMax) times")

@@ -17,7 +17,7 @@ package struct ScratchDirectories: Sendable {
     }
 
     package static func names(in path: String) -> [String] {
-        (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
+        directoryEntries(path)
     }
 
     /// Deletes the directory when `body` ends.

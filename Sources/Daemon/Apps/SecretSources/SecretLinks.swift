@@ -31,7 +31,7 @@ struct SecretLinks: Sendable {
         try await SecretStore(backend).permit(toChangeSecret: key)
         let value: SecretBytes = try await StoreClient(source: source, key: key).read()
         let sealed: String = try await backend.seal.seal(
-            Secret(String(decoding: try JSON.encode(source), as: UTF8.self)))
+            Secret(String(utf8: try JSON.encode(source))))
         var record = ChangeRecords([try SecretSourceView.records.put(key, source.view, sealed: sealed)])
         if let grant = try await backend.currentGrant() {
             record.items.append(try SecretLinkGrants.records.put(key, grant))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FeatureAPI
 internal import HTTPAPI
+internal import Idioms
 internal import Model
 
 /// Where a secret comes from, and who linked it. The state keeps it encrypted, because it contains credentials.
@@ -110,7 +111,7 @@ struct SecretSource: Codable, Sendable {
         guard names.unicodeScalars.allSatisfy({ $0.properties.generalCategory != .control }) else {
             throw invalid("`path` and `field` must not contain control characters").at("path")
         }
-        let parts: [Substring] = request.path?.split(separator: "/", omittingEmptySubsequences: false) ?? []
+        let parts: [Substring] = request.path?.parts(between: "/") ?? []
         guard kind != .vault || !parts.contains(where: { $0.isEmpty || $0 == "." || $0 == ".." }) else {
             throw invalid("`path` must be a Vault path such as secret/db").at("path")
         }

@@ -174,7 +174,7 @@ struct StoreClient: Sendable {
     }
 
     private static func json(_ bytes: [UInt8]) -> JSONValue? {
-        JSONValue(parsing: String(decoding: bytes, as: UTF8.self))
+        JSONValue(parsing: String(utf8: bytes))
     }
 
     private var absent: Problem { fault("does not have this secret", hint: "check its path") }

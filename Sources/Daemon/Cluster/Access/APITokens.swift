@@ -82,7 +82,7 @@ package struct APITokens: Sendable {
         view.authorityDigest = digest
         // This node first, then some that can stand in for it.
         let others = nodes.filter { !$0.apiAddress.isEmpty && $0.liveness != .down && $0.id != backend.identity.id }
-            .sorted { $0.member < $1.member }.map(\.apiAddress)
+            .sorted(on: \.member).map(\.apiAddress)
         view.addresses = Array((own + others).prefix(JoinToken.addressesMax))
         return view
     }

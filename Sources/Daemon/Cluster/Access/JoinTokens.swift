@@ -87,7 +87,7 @@ package struct JoinTokens: Sendable {
             own = ([api.host] + hosts.prefix(2)).map { "\(PeerAddress(host: $0, port: api.port))" }
         }
         let others = nodes.filter { !$0.apiAddress.isEmpty && $0.liveness != .down && $0.id != backend.identity.id }
-            .sorted { $0.member < $1.member }.map(\.apiAddress)
+            .sorted(on: \.member).map(\.apiAddress)
         guard let digest = authorities.first.flatMap({ Hexadecimal.bytes($0.id) }),
             let token = JoinToken(
                 identity: randomBytes(JoinToken.identityBytes), secret: randomBytes(JoinToken.secretBytes),

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 package import Backend
+internal import Idioms
 package import Model
 internal import Orchestrator
 internal import Store
@@ -50,7 +51,7 @@ package struct NetworkPolicies: Sendable {
             guard spec.exception == nil else { return policy }
             let lost: [String] = PolicyEffect.shutOut(
                 by: row, before: before, after: after, jobs: Set(try view.jobKeys()))
-            policy.shutOut = lost.isEmpty ? nil : lost
+            policy.shutOut = lost.nilIfEmpty
             return policy
         }
         guard let view else {
@@ -100,7 +101,7 @@ package struct NetworkPolicies: Sendable {
             let egressClosed = try view.egressClosedNamespaces().filter { namespace == nil || $0 == namespace }
             var matrix: NetworkMatrixView = NetworkMatrixView(
                 closedNamespaces: try view.closedNamespaces().filter { namespace == nil || $0 == namespace },
-                egressClosedNamespaces: egressClosed.isEmpty ? nil : egressClosed,
+                egressClosedNamespaces: egressClosed.nilIfEmpty,
                 items: reachability.members.filter {
                     (namespace == nil || $0.app.namespace == namespace) && !jobs.contains($0.app)
                 }.map { Self.item($0, reachability, isBound: isBound) })
@@ -142,10 +143,10 @@ package struct NetworkPolicies: Sendable {
         var view = NetworkPolicyView(
             name: row.key.name, namespace: row.key.namespace, to: row.spec.to.description,
             from: row.spec.from.map(\.description),
-            services: reachability.targets(of: row).count, absent: absent.isEmpty ? nil : absent,
+            services: reachability.targets(of: row).count, absent: absent.nilIfEmpty,
             createdAt: row.createdAt, version: row.version)
         view.exception = row.spec.exception
-        view.blocked = blocked.isEmpty ? nil : blocked
+        view.blocked = blocked.nilIfEmpty
         return view
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 package import Backend
+internal import Idioms
 internal import Model
 internal import NodeAgent
 internal import Orchestrator
@@ -37,7 +38,7 @@ package struct Networks: Sendable {
     /// The way from every node to every other one, tried out now.
     package func diagnoseNetwork() async throws -> NetworkDoctorView {
         let answers = try await backend.calls.askAll(NetworkCall.probe, deadline: NetworkCall.probeLimit * 2)
-        let names = Dictionary(answers.map { ($0.node.id, $0.node.name) }, uniquingKeysWith: { first, _ in first })
+        let names = Dictionary(keepingFirst: answers.map { ($0.node.id, $0.node.name) })
         var (paths, silent): ([NetworkDoctorView.Path], [SilentNode]) = ([], [])
         var nodes: [NetworkDoctorView.Node] = []
         for (node, answer) in answers {

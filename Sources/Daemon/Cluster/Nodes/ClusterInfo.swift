@@ -42,12 +42,12 @@ package struct ClusterInfo: Sendable {
         }
         var view: ClusterView = ClusterView(
             id: meta.clusterID, leader: leaderName(status), term: status.term, commitIndex: status.commitIndex,
-            members: views.sorted { $0.name < $1.name }, nodes: nodes.count,
+            members: views.sorted(on: \.name), nodes: nodes.count,
             downAfter: DurationText.text(milliseconds: meta.downAfterMilliseconds),
             featureLevel: meta.level.rawValue,
             versions: Set(nodes.map(\.version)).count < 2
                 ? nil
-                : Dictionary(nodes.map { ($0.name, $0.version) }, uniquingKeysWith: { first, _ in first }),
+                : Dictionary(keepingFirst: nodes.map { ($0.name, $0.version) }),
             overlayPort: Int(settings.overlayPort), encryption: settings.encryption)
         view.encryptionStage = settings.isTurningOnEncryption ? settings.encryptionStage.rawValue : nil
         view.encryptionFailure = settings.encryptionStep?.failure

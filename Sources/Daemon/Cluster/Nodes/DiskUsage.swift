@@ -89,7 +89,7 @@ package struct DiskUsage: Sendable {
     }
 
     private func removeCaches(_ caches: [LeftoverView], from node: NodeRow) async -> [LeftoverView] {
-        let call = ImageCall.removeCaches(Dictionary(caches.map { ($0.name, $0.sizeBytes) }) { first, _ in first })
+        let call = ImageCall.removeCaches(Dictionary(keepingFirst: caches.map { ($0.name, $0.sizeBytes) }))
         do {
             let answers = await backend.calls.answers(to: call, of: [node], deadline: Self.deletionDeadline)
             return try answers.flatMap { try $0.answer.get().leftovers ?? [] }

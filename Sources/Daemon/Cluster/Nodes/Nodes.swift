@@ -38,11 +38,11 @@ package struct Nodes: Sendable {
                         memoryBytes: mine.map { $0.spec.totalResources.reservedMemoryBytes ?? 0 }.reduce(0, +),
                         tasks: mine.count),
                     appliedIndex: index, version: node.version, runtime: node.id == own ? info : nil,
-                    taints: node.taints.isEmpty ? nil : node.taints, availability: node.availability.rawValue)
+                    taints: node.taints.nilIfEmpty, availability: node.availability.rawValue)
                 let all = Views.devices(devices[node.id] ?? [], held.filter { $0.node == node.id })
                 view.platform = node.platform
                 Self.addAddresses(of: node, to: &view, book, rows)
-                view.devices = all.isEmpty ? nil : all
+                view.devices = all.nilIfEmpty
                 view.encryption = keys[node.id].map {
                     NodeEncryptionView(publicKey: "\($0.key)", port: Int($0.port))
                 }
@@ -56,9 +56,9 @@ package struct Nodes: Sendable {
         let inside: [String] = (book.records[node.id]?.local ?? []).map(\.description).filter { $0 != node.address }
         let peers: [String] = all.filter { book.path(from: node.id, to: $0.id) != nil }.map(\.name)
         view.publicAddress = outside.first
-        view.publicAddresses = outside.isEmpty ? nil : outside
-        view.privateAddresses = inside.isEmpty ? nil : inside
-        view.privatePeers = peers.isEmpty ? nil : peers
+        view.publicAddresses = outside.nilIfEmpty
+        view.privateAddresses = inside.nilIfEmpty
+        view.privatePeers = peers.nilIfEmpty
         view.mtu = book.records[node.id]?.mtu
     }
 
@@ -81,7 +81,7 @@ package struct Nodes: Sendable {
         async let hidden = hiddenDevices(of: id)
         let traffic = await Networks(backend).obstacles(of: id)
         let found = traffic + (await hidden)
-        node.obstacles = found.isEmpty ? nil : found
+        node.obstacles = found.nilIfEmpty
         if node.encryption != nil {
             let agreed = await lastHandshake(with: id)
             node.encryption?.lastHandshake = agreed

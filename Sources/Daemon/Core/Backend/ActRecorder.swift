@@ -79,7 +79,7 @@ package final class ActRecorder: NodeLoop {
     private func flush() async {
         let acts = waiting.withLock { acts in
             defer { acts = [:] }
-            return acts.values.flatMap { $0 }.sorted { $0.at < $1.at }
+            return acts.values.flatMap { $0 }.sorted(on: \.at)
         }
         guard !hasLeft.load(ordering: .relaxed) else { return }
         await pending.drain { await self.store([$0.act], id: $0.id) }

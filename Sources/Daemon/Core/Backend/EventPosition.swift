@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 /// A place in the stream of events.
 package struct EventPosition: Hashable, Sendable, CustomStringConvertible {
@@ -13,7 +14,7 @@ package struct EventPosition: Hashable, Sendable, CustomStringConvertible {
 
     /// `57` or `57.2`, as the stream writes its ids.
     package init?(_ text: String) {
-        let parts = text.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
+        let parts = text.parts(between: ".", maxSplits: 1)
         guard let index = UInt64(parts[0]), index <= UInt64(Int64.max) else { return nil }
         self.index = index
         if parts.count == 2 {

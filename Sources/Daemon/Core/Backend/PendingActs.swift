@@ -28,7 +28,7 @@ final class PendingActs: Sendable {
     init(path: String?, log: Logger) {
         self.path = path
         self.log = log
-        let lines = path.flatMap { FileManager.default.contents(atPath: $0) }?.split(separator: 10) ?? []
+        let lines = path.flatMap { fileContents($0) }?.split(separator: 10) ?? []
         // A crash can leave a partial last line. Its request got no reply.
         entries = Mutex(lines.compactMap { try? JSON.decodeExact(Entry.self, from: Data($0)) })
     }
@@ -93,6 +93,6 @@ final class PendingActs: Sendable {
     }
 
     private static func failure(_ path: String) -> Problem {
-        Problem(.internal, "cannot write `\(path)`: \(String(cString: strerror(errno)))")
+        Problem(.internal, "cannot write `\(path)`: \(errorText(errno))")
     }
 }

@@ -115,7 +115,7 @@ package struct SharedLogins: SharedLoginReader {
         let now: Timestamp = Clock.now()
         let expired = all.filter { $0.value.until <= now }.prefix(500)
         let own = all.filter { $0.value.holder == entry.holder && $0.value.until > now }
-        let surplus = own.sorted { $0.version < $1.version }.dropLast(Self.countMaxPerHolder - 1)
+        let surplus = own.sorted(on: \.version).dropLast(Self.countMaxPerHolder - 1)
         let added: ChangeRecords.Item = try Self.records.put(Self.hash(secret), entry).counted(in: entry.holder)
         return (expired + surplus).map { Self.records.delete($0.key) } + [added]
     }

@@ -16,19 +16,19 @@ package enum ZoneFile {
         of zone: String, in directory: String = ZoneFile.directory, from now: Timestamp = Clock.now()
     ) throws(Problem) -> ZoneRule {
         if ["UTC", "Etc/UTC", "Z"].contains(zone) { return .utc }
-        let isName = zone.split(separator: "/", omittingEmptySubsequences: false).allSatisfy { part in
+        let isName = zone.parts(between: "/").allSatisfy { part in
             !part.isEmpty && part.utf8.count <= 40
                 && part.unicodeScalars.allSatisfy {
                     $0.isASCII && ($0.properties.isAlphabetic || "0"..."9" ~= $0 || "_+-".unicodeScalars.contains($0))
                 }
         }
         guard isName else { throw unknown(zone) }
-        guard FileManager.default.fileExists(atPath: directory) else {
+        guard pathExists(directory) else {
             throw Problem(
                 .badRequest, "cannot look up time zone \(Validation.shown(zone)): this node has no time zone database",
                 hint: "install the database (apt install tzdata), or omit the time zone to use UTC")
         }
-        guard let data = FileManager.default.contents(atPath: "\(directory)/\(zone)"),
+        guard let data = fileContents("\(directory)/\(zone)"),
             let table = ZoneTable(Array(data))
         else { throw unknown(zone) }
         return table.rule(from: now)

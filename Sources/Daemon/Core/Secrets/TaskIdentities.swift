@@ -45,8 +45,8 @@ package struct TaskIdentities: Sendable {
             throw APIServerError.system("set the permissions of", directory, errno)
         }
         let path = "\(dataDirectory)/task.key"
-        let held = FileManager.default.contents(atPath: path)
-            .flatMap { Base32.bytes(String(decoding: $0, as: UTF8.self)) }.flatMap { $0.count == 32 ? $0 : nil }
+        let held = fileContents(path)
+            .flatMap { Base32.bytes(String(utf8: $0)) }.flatMap { $0.count == 32 ? $0 : nil }
         if let held {
             key = SymmetricKey(data: held)
         } else {
@@ -98,7 +98,7 @@ package struct TaskIdentities: Sendable {
     private func claim(_ text: String) -> (task: TaskID, end: Timestamp)? {
         let head = "Bearer " + Self.tokenPrefix
         guard text.utf8.count <= 256, text.lowercased().hasPrefix(head.lowercased()) else { return nil }
-        let parts = text.dropFirst(head.count).split(separator: "_", omittingEmptySubsequences: false)
+        let parts = text.dropFirst(head.count).parts(between: "_")
         guard parts.count == 3, let seconds = Int64(parts[1]), (0..<100_000_000_000).contains(seconds),
             let code = Base32.bytes(parts[2]),
             HMAC<SHA256>.isValidAuthenticationCode(

@@ -23,7 +23,7 @@ package struct APIServerError: Error, CustomStringConvertible {
         let denied = number == EACCES || number == EPERM || number == EROFS
         return Self(
             code: denied ? .notPermitted : .system,
-            message: "cannot \(action) `\(path)`: \(String(cString: strerror(number)))",
+            message: "cannot \(action) `\(path)`: \(errorText(number))",
             hint: denied ? "run as root, or choose writable paths with --socket and --data-dir" : nil,
             errno: number)
     }

@@ -152,8 +152,8 @@ extension DaemonConfiguration {
                 "the time for which a new release is monitored must not exceed 1 hour",
                 hint: "use a duration such as 10s")
         }
-        for (registry, file) in registries.authorities.sorted(by: { $0.key < $1.key }) {
-            let text = FileManager.default.contents(atPath: file).map { String(decoding: $0, as: UTF8.self) }
+        for (registry, file) in registries.authorities.sorted(on: \.key) {
+            let text = fileContents(file).map { String(utf8: $0) }
             guard let text, text.contains("-----BEGIN CERTIFICATE-----") else {
                 throw DaemonError(
                     "the CA file `\(file)` for registry \(registry) "

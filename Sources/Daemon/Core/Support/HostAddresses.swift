@@ -91,7 +91,7 @@ package enum HostAddresses {
             guard count > 0 else { break }
             text += page.prefix(count)
         }
-        return String(decoding: text, as: UTF8.self)
+        return String(utf8: text)
     }
 
     package static let loopback = "127.0.0.1"
@@ -119,7 +119,7 @@ package enum HostAddresses {
             next = entry.ai_next
             var text = [CChar](repeating: 0, count: 64)
             guard getnameinfo(entry.ai_addr, entry.ai_addrlen, &text, 63, nil, 0, NI_NUMERICHOST) == 0,
-                let address = IPAddress(String(decoding: text.prefix { $0 != 0 }.map { UInt8($0) }, as: UTF8.self))
+                let address = IPAddress(String(utf8: text.prefix { $0 != 0 }.map { UInt8($0) }))
             else { continue }
             found.insert(address)
         }

@@ -26,7 +26,7 @@ package struct JournalLogHandler: LogHandler {
 
     /// What happened, then the facts by name.
     package static func line(_ message: String, _ metadata: Logger.Metadata) -> String {
-        ([message] + metadata.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }).joined(separator: " ")
+        ([message] + metadata.sorted(on: \.key).map { "\($0.key)=\($0.value)" }).joined(separator: " ")
     }
 }
 

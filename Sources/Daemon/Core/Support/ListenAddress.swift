@@ -12,7 +12,7 @@ public struct ListenAddress: Hashable, Sendable, CustomStringConvertible {
 
     /// Nil when the text is none of these.
     public init?(_ text: String) {
-        let parts: [String] = text.split(separator: ":", omittingEmptySubsequences: false).map { String($0) }
+        let parts: [String] = text.parts(between: ":").map { String($0) }
         guard !text.isEmpty, parts.count <= 2,
             let address = IPv4Address(parts[0].isEmpty ? Self.everywhere : parts[0]),
             let number = parts.count == 2 ? UInt16(parts[1]) : StandardPorts.api, number > 0

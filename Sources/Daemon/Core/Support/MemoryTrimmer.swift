@@ -117,7 +117,7 @@ package struct MemoryTrimmer: Service {
     /// Nil when the kernel does not say.
     package static func residentBytes() -> Int? {
         guard let data = FileManager.default.contents(atPath: "/proc/self/statm") else { return nil }
-        let words = String(decoding: data, as: UTF8.self).split(separator: " ")
+        let words = String(utf8: data).split(separator: " ")
         guard words.count >= 2, let pages = Int(words[1]) else { return nil }
         return pages * Int(sysconf(Int32(_SC_PAGESIZE)))
     }

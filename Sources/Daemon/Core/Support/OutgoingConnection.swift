@@ -89,7 +89,7 @@ package final class OutgoingConnection: Sendable {
             var line = state.bytes.prefix { $0 != UInt8(ascii: "\n") }
             state.bytes.removeFirst(line.count + 1)
             if line.last == UInt8(ascii: "\r") { line.removeLast() }
-            return String(decoding: line, as: UTF8.self)
+            return String(utf8: line)
         }
     }
 
@@ -153,7 +153,7 @@ package final class OutgoingConnection: Sendable {
         case let error as NIOConnectionError:
             error.connectionErrors.first.map { why($0.error) } ?? "host name not found"
         case _ where isTimeout(error): "connection timed out"
-        case let error as IOError: String(cString: strerror(error.errnoCode))
+        case let error as IOError: errorText(error.errnoCode)
         default: "\(error)"
         }
     }

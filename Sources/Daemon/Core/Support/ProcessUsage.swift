@@ -9,19 +9,14 @@ package enum ProcessUsage {
         var time: timespec = timespec()
         clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time)
         return MonitorHealthView.Process(
-            memoryBytes: Int64(MemoryTrimmer.residentBytes() ?? 0), threads: entries("/proc/self/task").count,
+            memoryBytes: Int64(MemoryTrimmer.residentBytes() ?? 0), threads: directoryEntries("/proc/self/task").count,
             cpuSeconds: Double(time.tv_sec * 1000 + time.tv_nsec / 1_000_000) / 1000)
     }
 
     package static func sockets() -> Int {
-        entries("/proc/self/fd").count { name in
+        directoryEntries("/proc/self/fd").count { name in
             var status = stat()
             return fstat(Int32(name) ?? -1, &status) == 0 && status.st_mode & S_IFMT == S_IFSOCK
         }
-    }
-
-    /// Empty if /proc is not mounted.
-    private static func entries(_ directory: String) -> [String] {
-        (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
     }
 }

@@ -46,7 +46,7 @@ struct TraceParent: Hashable, Sendable {
 
     /// Nil for what is none.
     init?(_ header: String?) {
-        let parts = (header ?? "").split(separator: "-", omittingEmptySubsequences: false).map(String.init)
+        let parts = (header ?? "").parts(between: "-").map(String.init)
         // Only later versions may have further fields.
         guard parts.count >= 4, parts.count == 4 || parts[0] != "00", parts[0] != "ff",
             parts.prefix(4).map(\.utf8.count) == [2, 32, 16, 2],

@@ -95,7 +95,7 @@ enum HubAnswers {
     /// Drops all but short identifiers, because these strings end up in messages and in definitions.
     private static func word(_ text: String?) -> String? {
         guard let text, (1...64).contains(text.utf8.count) else { return nil }
-        return text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) } ? text : nil
+        return text.allSatisfy { $0.isASCIIAlphanumeric(or: "-_.") } ? text : nil
     }
 
     /// Copies of hubs leave sizes and digests out, and have them in their lists of files.

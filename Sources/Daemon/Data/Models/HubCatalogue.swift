@@ -67,7 +67,7 @@ package struct HubCatalogue: Sendable {
         let path = "\(directory)/\(answer.question.fileName)"
         try await Self.threads.run { () throws(Problem) in
             guard mkdir(directory, 0o700) == 0 || errno == EEXIST else {
-                throw Problem(.internal, "cannot create `\(directory)`: \(String(cString: strerror(errno)))")
+                throw Problem(.internal, "cannot create `\(directory)`: \(errorText(errno))")
             }
             do { try data.write(to: URL(filePath: path), options: .atomic) } catch {
                 throw Problem(.internal, "cannot write `\(path)`: \(error)")
@@ -86,7 +86,7 @@ package struct HubCatalogue: Sendable {
     /// The newest first.
     package func all() async -> [Answer] {
         guard let directory else { return [] }
-        let names = try? await Self.threads.run { () throws(Problem) in Self.names(in: directory) }
+        let names = try? await Self.threads.run { () throws(Problem) in directoryEntries(directory) }
         let paths = (names ?? []).prefix(Self.answersMax).map { "\(directory)/\($0)" }
         return await read(paths).sorted { $0.at > $1.at }
     }
@@ -102,7 +102,7 @@ package struct HubCatalogue: Sendable {
         let found = try? await Self.threads.run { () throws(Problem) -> [Answer] in
             var answers: [Answer] = []
             for path in paths {
-                guard let data = FileManager.default.contents(atPath: path),
+                guard let data = fileContents(path),
                     let answer = try? JSON.decodeExact(Answer.self, from: data)
                 else { continue }
                 answers.append(answer)
@@ -112,13 +112,8 @@ package struct HubCatalogue: Sendable {
         return found ?? []
     }
 
-    /// None before anything was kept.
-    private static func names(in directory: String) -> [String] {
-        (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
-    }
-
     private static func removeOldest(in directory: String) {
-        let names = names(in: directory)
+        let names = directoryEntries(directory)
         guard names.count > answersMax else { return }
         var files: [(path: String, seconds: Int, nanoseconds: Int)] = []
         for name in names {

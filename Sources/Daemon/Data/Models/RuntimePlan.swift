@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import Idioms
 package import Model
 internal import Orchestrator
 
@@ -177,7 +178,7 @@ package struct RuntimePlan: Sendable {
     private static func yaml(_ text: String) -> String {
         let isPlain: Bool =
             text.first?.isLetter == true && !["null", "true", "false", "yes", "no", "on", "off"].contains(text)
-            && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_./".contains($0)) }
+            && text.allSatisfy { $0.isASCIIAlphanumeric(or: "-_./") }
         guard !isPlain else { return text }
         var quoted: String = "\""
         for scalar in text.unicodeScalars {

@@ -237,7 +237,7 @@ struct WeightsFolder: Sendable {
         // A download has few parts, but a container can add any number of files.
         while names.count < 20_000, let entry = readdir(stream) {
             let name = withUnsafeBytes(of: &entry.pointee.d_name) {
-                String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
+                String(utf8: $0.prefix { $0 != 0 })
             }
             if name != ".", name != ".." { names.append(name) }
         }
@@ -280,7 +280,7 @@ struct WeightsFolder: Sendable {
 
     private func failure(_ doing: String) -> Problem {
         let number = errno
-        let text = "cannot \(doing) `\(path)`: \(String(cString: strerror(number)))"
+        let text = "cannot \(doing) `\(path)`: \(errorText(number))"
         return switch number {
         case ENOSPC, EDQUOT: Problem(.noSpace, text, hint: "free disk space on that node, then install the model again")
         default: Problem(.conflict, text, hint: "check the disk of that node")

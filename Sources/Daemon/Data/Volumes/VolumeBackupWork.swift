@@ -172,7 +172,7 @@ package struct VolumeBackupWork: Sendable {
     }
 
     private static func text(_ value: some Encodable) throws -> String {
-        String(decoding: try JSON.encode(value), as: UTF8.self)
+        String(utf8: try JSON.encode(value))
     }
 
     private func open(_ key: ObjectKey, _ source: BackupSource) async throws -> BackupContent {

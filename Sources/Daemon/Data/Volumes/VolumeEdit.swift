@@ -18,7 +18,7 @@ struct VolumeEdit: Sendable {
     private let name: String
 
     init(root: String, volume: ObjectKey, path: String) throws(Problem) {
-        let names: [String] = path.utf8.split(separator: UInt8(ascii: "/")).map { String(decoding: $0, as: UTF8.self) }
+        let names: [String] = path.utf8.split(separator: UInt8(ascii: "/")).map { String(utf8: $0) }
         guard let last = names.last, names.count <= 64, !names.contains(".."), last != ".", !path.utf8.contains(0)
         else {
             throw Problem(
@@ -130,7 +130,7 @@ struct VolumeEdit: Sendable {
     private func failure(_ verb: String, _ number: Int32) -> Problem {
         Problem(
             number == ENOENT ? .notFound : [ENOSPC, EDQUOT].contains(number) ? .noSpace : .conflict,
-            "cannot \(verb) \(title): \(String(cString: strerror(number)))",
+            "cannot \(verb) \(title): \(errorText(number))",
             hint: "list the files of the volume: hivemind volume ls-files \(volume.argument)")
     }
 

@@ -45,7 +45,7 @@ final class VolumeFile: Sendable {
             var files: [(name: String, bytes: Int64)] = []
             while let entry = readdir(stream) {
                 let name = withUnsafeBytes(of: &entry.pointee.d_name) {
-                    String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
+                    String(utf8: $0.prefix { $0 != 0 })
                 }
                 var info = stat()
                 guard name.hasPrefix(start), stat("\(directory)/\(name)", &info) == 0, info.st_mode & S_IFMT == S_IFREG
@@ -97,7 +97,7 @@ final class VolumeFile: Sendable {
         let own = "." + volume.joined()
         while let entry = readdir(stream) {
             let found = withUnsafeBytes(of: &entry.pointee.d_name) {
-                String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
+                String(utf8: $0.prefix { $0 != 0 })
             }
             guard found.hasPrefix(own), found.hasSuffix(suffix) else { continue }
             var info = stat()
@@ -151,7 +151,7 @@ final class VolumeFile: Sendable {
 
     static func failure(_ doing: String, _ path: String) -> Problem {
         let number = errno
-        let text = "cannot \(doing) `\(path)`: \(String(cString: strerror(number)))"
+        let text = "cannot \(doing) `\(path)`: \(errorText(number))"
         return switch number {
         case ENOSPC, EDQUOT:
             Problem(

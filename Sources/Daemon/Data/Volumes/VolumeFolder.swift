@@ -30,7 +30,7 @@ struct VolumeFolder: Sendable {
         func failure(_ number: Int32) -> Problem {
             Problem(
                 number == ENOENT ? .notFound : .conflict,
-                "cannot list \(Validation.shown(shown)) of volume `\(volume)`: \(String(cString: strerror(number)))",
+                "cannot list \(Validation.shown(shown)) of volume `\(volume)`: \(errorText(number))",
                 hint: "list the files of the volume: hivemind volume ls-files \(volume.argument)")
         }
         let top = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -62,7 +62,7 @@ struct VolumeFolder: Sendable {
             else {
                 continue
             }
-            items.append(Self.view(String(decoding: name, as: UTF8.self), info))
+            items.append(Self.view(String(utf8: name), info))
         }
         return VolumeFilesView(path: shown, items: items, count: items.count + page.remaining)
     }

@@ -84,7 +84,7 @@ package struct JobMessenger: Controller {
 
     private func note(_ memory: inout Memory) async throws {
         guard !memory.told.isEmpty else { return }
-        let told = memory.told.sorted { $0.key < $1.key }.map { ToldJobs(target: $0.key, place: $0.value) }
+        let told = memory.told.sorted(on: \.key).map { ToldJobs(target: $0.key, place: $0.value) }
         try await core.noteDeliveries(ChangeAlerts(jobs: told))
         memory.told = [:]
     }

@@ -67,7 +67,7 @@ package struct MailSender: Sendable {
         let labels = host.splitBytes(at: ".", omittingEmpty: false)
         let isValid = labels.allSatisfy { label in
             !label.isEmpty && !label.hasPrefix("-") && !label.hasSuffix("-")
-                && label.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }
+                && label.allSatisfy { $0.isASCIIAlphanumeric(or: "-") }
         }
         let last = labels.last?.lowercased() ?? ""
         if isValid, labels.count > 1, last != "localdomain", !last.allSatisfy(\.isNumber) { return host }
@@ -99,7 +99,7 @@ private struct MailConversation: Sendable {
     func hello() async throws -> [String] {
         var name = [CChar](repeating: 0, count: 256)
         let isKnown = gethostname(&name, name.count - 1) == 0
-        let own = String(decoding: name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+        let own = String(utf8: name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) })
         let client = MailSender.clientName(host: isKnown ? own : "", address: connection.localAddress)
         let reply = try await say("EHLO \(client)", 250, 500, 502)
         guard reply.code == 250 else {
@@ -171,10 +171,10 @@ private struct MailConversation: Sendable {
         var reply = MailSender.Reply(code: 0, lines: [])
         while reply.lines.count < Self.replyLinesMax {
             let line = Array(try await connection.line().utf8)
-            guard let code = Int(String(decoding: line.prefix(3), as: UTF8.self)), code >= 200 else { break }
+            guard let code = Int(String(utf8: line.prefix(3))), code >= 200 else { break }
             reply.code = code
             // Somebody else's words end up in logs and on terminals.
-            let words = String(decoding: line.dropFirst(4), as: UTF8.self).unicodeScalars
+            let words = String(utf8: line.dropFirst(4)).unicodeScalars
                 .filter { $0.value >= 32 && !(127..<160).contains($0.value) }.prefix(300)
             reply.lines.append(String(String.UnicodeScalarView(words)))
             guard line.dropFirst(3).first == UInt8(ascii: "-") else { return reply }

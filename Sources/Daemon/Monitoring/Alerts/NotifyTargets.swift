@@ -43,7 +43,7 @@ package struct NotifyTargets: Sendable {
                 ).at("mail")
             }
             try Problem.at("mail", mail.check())
-            return (mail.host, Secret(String(decoding: try JSON.encodeExact(mail), as: UTF8.self)))
+            return (mail.host, Secret(String(utf8: try JSON.encodeExact(mail))))
         }
         guard let text = request.url, let url = URL(string: text.text), ["http", "https"].contains(url.scheme),
             let host = url.host(), !host.isEmpty

@@ -2,6 +2,7 @@
 internal import APIModel
 internal import FeatureAPI
 internal import FoundationEssentials
+internal import Idioms
 internal import Model
 internal import Store
 
@@ -59,12 +60,12 @@ extension AuditEntry {
         self.init(
             id: "\(row.index)_\(row.sub)", at: row.at, actor: row.actor ?? "", what: row.what, kind: row.kind,
             name: row.name)
-        namespace = row.namespace.isEmpty ? nil : row.namespace
+        namespace = row.namespace.nilIfEmpty
         app = row.app
         detail = row.detail
         times = row.times
         address = row.address
     }
 
-    func json() throws -> String { String(decoding: try JSON.encode(self), as: UTF8.self) }
+    func json() throws -> String { String(utf8: try JSON.encode(self)) }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FeatureAPI
+internal import Idioms
 internal import Model
 
 typealias Finding = ComplianceReport.Finding
@@ -36,7 +37,7 @@ struct ReportBuilder {
 /// A `hivemind` command for a shell, in which each word stays one word.
 func command(_ words: [String]) -> String {
     let quoted: [String] = words.map { (word: String) -> String in
-        let isPlain: Bool = word.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_./:@=,".contains($0)) }
+        let isPlain: Bool = word.allSatisfy { $0.isASCIIAlphanumeric(or: "-_./:@=,") }
         if isPlain, !word.isEmpty { return word }
         return "'" + word.unicodeScalars.map { $0 == "'" ? "'\\''" : String($0) }.joined() + "'"
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import FeatureAPI
+internal import Idioms
 internal import Model
 internal import Store
 
@@ -135,7 +136,7 @@ extension ComplianceFacts {
 
     /// Such as `postgres://user:password@db/shop`. A reference such as `$(PASSWORD)` is not a password.
     private static func isURLWithPassword(_ value: String) -> Bool {
-        let parts: [Substring] = value.split(separator: "/", maxSplits: 3, omittingEmptySubsequences: false)
+        let parts: [Substring] = value.parts(between: "/", maxSplits: 3)
         guard parts.count >= 3, parts[0].hasSuffix(":"), parts[1].isEmpty, let end = parts[2].lastIndex(of: "@")
         else { return false }
         let password: Substring = parts[2][..<end].drop { $0 != ":" }.dropFirst()
@@ -148,7 +149,7 @@ extension ComplianceFacts {
             "PASSWORD", "PASSWD", "SECRET", "TOKEN", "API_KEY", "ACCESS_KEY", "SECRET_KEY", "PRIVATE_KEY",
             "_PASS", "_PWD", "PASSPHRASE", "APIKEY",
         ]
-        return item.spec.environment.sorted { $0.key < $1.key }.compactMap {
+        return item.spec.environment.sorted(on: \.key).compactMap {
             (name: String, value: String) -> Finding? in
             let isSwitch: Bool = ["", "0", "1", "true", "false", "yes", "no"].contains(value.lowercased())
             let upper: String = name.uppercased()

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import Idioms
 package import Model
 internal import Orchestrator
 package import Store
@@ -32,7 +33,7 @@ package struct Incidents: Sendable {
         self.rows = rows
         let open: [AlertRow] = rows.filter { $0.endedAt == nil }
         guard !open.isEmpty else { return }
-        let known: [String: AlertRow] = Dictionary(rows.map { ($0.alert.id, $0) }) { first, _ in first }
+        let known: [String: AlertRow] = Dictionary(keepingFirst: rows.map { ($0.alert.id, $0) })
         var suspects = try AlertSuspects(state)
         for row in open.prefix(Self.examinedMax) {
             let id: String = row.alert.id
@@ -113,7 +114,7 @@ extension AlertView {
     package init(_ row: AlertRow) {
         self.init(
             id: row.alert.id, rule: row.alert.rule, kind: row.alert.kind,
-            namespace: row.alert.namespace.isEmpty ? nil : row.alert.namespace, name: row.alert.name,
+            namespace: row.alert.namespace.nilIfEmpty, name: row.alert.name,
             message: row.alert.message, advice: row.alert.advice, since: row.since, endedAt: row.endedAt,
             ackedBy: row.ackedBy, silencedUntil: row.silencedUntil)
     }

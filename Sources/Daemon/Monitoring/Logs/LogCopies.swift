@@ -31,7 +31,7 @@ package struct LogCopies: Sendable {
     package func take(_ call: LogCopyCall, from node: NodeID) async throws -> [TaskID] {
         guard let additions = call.additions else { throw Problem(.badRequest, "the log copy is corrupt") }
         if mkdir(directory, 0o700) != 0, errno != EEXIST {
-            throw Problem(.internal, "cannot create `\(directory)`: \(String(cString: strerror(errno)))")
+            throw Problem(.internal, "cannot create `\(directory)`: \(errorText(errno))")
         }
         if let room = DiskRoom(at: directory), room.freeBytes < Self.freeBytesMin {
             throw Problem(.noSpace, "not enough disk space for log copies")
@@ -75,7 +75,7 @@ package struct LogCopies: Sendable {
     /// Deletes what nobody will ask for.
     package func clear(_ state: StateMachine, own: NodeID) async throws {
         // There is none before the first copy came.
-        let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+        let names = directoryEntries(directory)
         for node in names.map({ NodeID($0) }) {
             let store = store(of: node)
             var facts = stat()

@@ -151,7 +151,7 @@ enum LogMerger {
                 sources[index].lines = lines[end...]
                 if sources[index].lines.isEmpty, sources[index].isOpen { break }
             }
-            return merged.isEmpty ? nil : merged
+            return merged.nilIfEmpty
         }
     }
 }

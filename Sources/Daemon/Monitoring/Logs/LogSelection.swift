@@ -148,7 +148,7 @@ extension LogSelection {
             ? wanted
             : Dictionary(grouping: wanted) { Service(app: $0.app, name: $0.service) }
                 .values.flatMap { present($0) }
-        return shown.sorted { $0.sequence < $1.sequence }.map { Choice(task: $0, containers: .all) }
+        return shown.sorted(on: \.sequence).map { Choice(task: $0, containers: .all) }
     }
 
     /// The logs to read of a task, each with the name that its lines show as their service. A pod has one for each container, and a
@@ -177,7 +177,7 @@ extension LogSelection {
             let successors = Set(live.filter { $0.goal == .run && $0.status.startedAt != nil }.compactMap(\.replica))
             return Set(named).union(
                 live.filter { follow || $0.goal == .run || !successors.contains($0.replica ?? 0) }
-            ).sorted { $0.sequence < $1.sequence }
+            ).sorted(on: \.sequence)
         }
         let ran = tasks.filter { $0.status.startedAt != nil || $0.status.restarts > 0 || $0.status.exitCode != nil }
         let release = ran.max { $0.sequence < $1.sequence }?.release
@@ -207,7 +207,7 @@ extension LogSelection {
             if newest.status.pid == nil { return Choice(task: newest, containers: .last) }
             if newest.status.restarts > 0 { return Choice(task: newest, containers: .beforeLast) }
             return ran.dropFirst().first.map { Choice(task: $0, containers: .last) }
-        }.sorted { $0.task.sequence < $1.task.sequence }
+        }.sorted(on: \.task.sequence)
     }
 }
 
@@ -231,7 +231,7 @@ extension LogSelection.Target: CustomStringConvertible {
             }
             rest = rest[..<dot]
         }
-        let parts = rest.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+        let parts = rest.parts(between: "/", maxSplits: 1).map(String.init)
         try Validation.name(parts[0], kind: "app")
         if parts.count == 2 { try Validation.name(parts[1], kind: "service") }
         (app, service) = (parts[0], parts.count == 2 ? parts[1] : nil)

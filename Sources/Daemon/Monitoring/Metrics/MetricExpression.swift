@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 package import Model
 
 /// Which metrics, of what, and whether they are added up: names with commas, or a small part of PromQL:
@@ -35,7 +36,7 @@ package struct MetricExpression: Hashable, Codable, Sendable {
         }
         guard text.contains(where: { "({".contains($0) }) else {
             metrics = []
-            for name in text.split(separator: ",", omittingEmptySubsequences: false) {
+            for name in text.parts(between: ",") {
                 for metric in try Self.metrics(String(name.filter { $0 != " " })) where !metrics.contains(metric) {
                     metrics.append(metric)
                 }
@@ -100,7 +101,7 @@ package struct MetricExpression: Hashable, Codable, Sendable {
 
         mutating func word() -> String {
             _ = next
-            let word = rest.prefix { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
+            let word = rest.prefix { $0.isASCIIAlphanumeric(or: "_") }
             rest = rest.dropFirst(word.count)
             return String(word)
         }

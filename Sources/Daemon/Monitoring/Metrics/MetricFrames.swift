@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 internal import Model
 
 /// What a file of metrics says after some of its records. Each record has only what differs from the one before it; whoever writes
@@ -67,8 +68,7 @@ struct MetricFrames: Sendable {
     private mutating func number(of subject: MetricSubject) -> Int {
         // Whoever only reads needs no numbers.
         if numbers.count != subjects.count {
-            numbers = Dictionary(
-                subjects.enumerated().map { ($0.element, $0.offset) }, uniquingKeysWith: { first, _ in first })
+            numbers = Dictionary(keepingFirst: subjects.enumerated().map { ($0.element, $0.offset) })
         }
         if let number = numbers[subject] { return number }
         numbers[subject] = subjects.count
@@ -228,7 +228,7 @@ struct PackedReader {
     mutating func text() throws(MetricFault) -> String {
         let count = try count(upTo: left)
         defer { index += count }
-        return String(decoding: bytes[index..<index + count], as: UTF8.self)
+        return String(utf8: bytes[index..<index + count])
     }
 
     private mutating func unsigned() throws(MetricFault) -> UInt64 {

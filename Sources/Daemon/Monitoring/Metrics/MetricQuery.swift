@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 package import Model
 
 /// What somebody wants to know of the past. Nodes ask one another the same.
@@ -112,7 +113,7 @@ package struct MetricTarget: Hashable, Codable, Sendable {
             replica = number
             rest = rest[..<dot]
         }
-        let parts = rest.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+        let parts = rest.parts(between: "/").map(String.init)
         guard parts.count <= 2, !parts.contains(""), text.utf8.count <= 300 else {
             throw Problem(
                 .badRequest, "invalid target \(Validation.shown(text))",

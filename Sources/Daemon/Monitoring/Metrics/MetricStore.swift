@@ -147,7 +147,7 @@ package final class MetricStore: Sendable {
     private func putAside(_ name: String, why: String) {
         rename("\(directory)/\(name)", "\(directory)/\(Self.damagedPrefix)\(name)")
         notice(.damaged(name, why: why))
-        let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+        let names = directoryEntries(directory)
         func changed(_ name: String) -> Int {
             var status = stat()
             return stat("\(directory)/\(name)", &status) == 0 ? status.st_ctim.tv_sec : 0

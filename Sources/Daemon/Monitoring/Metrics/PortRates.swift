@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 package import Model
 
 /// Makes values of what came to published ports since the last time, and counts that only grow.
@@ -13,7 +14,7 @@ package struct PortRates: Sendable {
     /// - Returns: of each port all that came so far, and values of the time since.
     package mutating func add(_ traffic: [PortTraffic], now: Int64) -> [(total: PortTraffic, values: MetricValues)] {
         let before = last, seconds = Double(now - before.at) / 1000, known = totals
-        last = (now, Dictionary(traffic.map { ($0.port, $0) }, uniquingKeysWith: { first, _ in first }))
+        last = (now, Dictionary(keepingFirst: traffic.map { ($0.port, $0) }))
         totals = [:]
         return traffic.map { one in
             // The rules count anew when they are made anew.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 package import Model
 
 /// Makes values of what the web proxy has counted: what came since the last time.
@@ -11,10 +12,10 @@ package struct RouteRates: Sendable {
     /// - Parameter now: monotonic, in milliseconds.
     package mutating func add(_ traffic: [WebTraffic], now: Int64) -> [WebTraffic.Source: MetricValues] {
         defer {
-            last = (now, Dictionary(traffic.map { ($0.source, $0) }, uniquingKeysWith: { first, _ in first }))
+            last = (now, Dictionary(keepingFirst: traffic.map { ($0.source, $0) }))
         }
         return Dictionary(
-            traffic.map { one in
+            keepingFirst: traffic.map { one in
                 var values = MetricValues()
                 guard now > last.at else { return (one.source, values) }
                 let before = last.traffic[one.source], seconds = Double(now - last.at) / 1000
@@ -27,6 +28,6 @@ package struct RouteRates: Sendable {
                 // A mean of what is long over says nothing of now.
                 if since(\.forwarded) > 0 { values[.routeResponse] = one.responseMilliseconds.map(Double.init) }
                 return (one.source, values)
-            }, uniquingKeysWith: { first, _ in first })
+            })
     }
 }

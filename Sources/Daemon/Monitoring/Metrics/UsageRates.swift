@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 package import Model
 
 /// What a task has used since its container began, as the kernel counts it.
@@ -49,7 +50,7 @@ package struct UsageRates: Sendable {
     /// - Returns: no rates at first, as nobody knows since when it counts.
     package mutating func add(_ readings: [TaskReading], now: Int64) -> [TaskID: MetricValues] {
         defer {
-            last = (now, Dictionary(readings.map { ($0.container, $0) }, uniquingKeysWith: { first, _ in first }))
+            last = (now, Dictionary(keepingFirst: readings.map { ($0.container, $0) }))
         }
         return Dictionary(
             readings.map { reading in

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 /// Shortens a demangled Swift or C++ name to its module, type and function. Pure.
 enum FunctionName {
@@ -25,7 +26,7 @@ enum FunctionName {
         let bytes: [UInt8] = (name.isEmpty ? demangled[...] : name).utf8.prefix(bytesMax).map { byte in
             byte < 0x20 || byte == UInt8(ascii: ";") ? UInt8(ascii: "_") : byte
         }
-        return String(decoding: bytes, as: UTF8.self)
+        return String(utf8: bytes)
     }
 
     /// Removes parameters and generic arguments. Keeps the name of a private declaration, `(name in _HASH)`.
@@ -55,7 +56,7 @@ enum FunctionName {
             }
             index += 1
         }
-        return String(decoding: kept, as: UTF8.self)
+        return String(utf8: kept)
     }
 
     /// Whether an angle bracket is part of `->` or of an operator's name, as in `Int.<= infix`.

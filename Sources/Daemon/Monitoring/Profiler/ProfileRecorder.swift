@@ -58,14 +58,14 @@ enum ProfileRecorder {
         let cpuError: Int32 = type == .memory ? 0 : hm_profile_cpu_start(samplesPerSecond)
         guard cpuError == 0 else {
             throw Problem(
-                .conflict, "cannot sample the CPU on node `\(node)`: \(String(cString: strerror(cpuError)))",
+                .conflict, "cannot sample the CPU on node `\(node)`: \(errorText(cpuError))",
                 hint: "use --type memory, or allow the daemon to call perf_event_open: check its seccomp filter, "
                     + "and run it as root or set the sysctl kernel.perf_event_paranoid to 2")
         }
         let memoryError: Int32 = type == .cpu ? 0 : hm_profile_memory_start()
         guard memoryError == 0 else {
             throw Problem(
-                .conflict, "cannot sample allocations on node `\(node)`: \(String(cString: strerror(memoryError)))",
+                .conflict, "cannot sample allocations on node `\(node)`: \(errorText(memoryError))",
                 hint: "use --type cpu")
         }
         let end: Int64 = Clock.monotonic() + Int64(seconds) * 1000

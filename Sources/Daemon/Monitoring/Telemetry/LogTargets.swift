@@ -33,8 +33,8 @@ package struct LogTargets: Sendable {
         return ItemList(
             items: rows.map { row in
                 LogTargetView(
-                    row, nodes: all.compactMap { $0[row.name] }.sorted { $0.node < $1.node },
-                    silent: silent.isEmpty ? nil : silent)
+                    row, nodes: all.compactMap { $0[row.name] }.sorted(on: \.node),
+                    silent: silent.nilIfEmpty)
             }, index: index)
     }
 
@@ -63,7 +63,7 @@ package struct LogTargets: Sendable {
         let answers = try await backend.calls.askOthers(LogTargetCall.tryLogTarget(name), deadline: Self.trialDeadline)
         let (others, silent) = NodeCalls.gathered(answers, from: nodes.filter { $0.id != own }, \.logTrial)
         return NodesList(
-            items: ([try await here] + others).sorted { $0.node < $1.node }, index: index, silent: silent)
+            items: ([try await here] + others).sorted(on: \.node), index: index, silent: silent)
     }
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import Idioms
 internal import Model
 package import NodeMetrics
 package import Replication
@@ -55,7 +56,7 @@ extension ScrapeTarget {
 
     /// Those that run, of services with a label for the port. A label that is not a port counts as none.
     package static func all(_ tasks: [TaskRow], _ nodes: [NodeRow]) -> [ScrapeTarget] {
-        let nodes = Dictionary(nodes.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+        let nodes = Dictionary(keepingFirst: nodes.map { ($0.id, $0) })
         return tasks.compactMap { task in
             let spec = task.ownSpec
             guard task.status.state == .running, let port = spec.labels[portLabel].flatMap({ UInt16($0) }), port > 0

@@ -54,7 +54,7 @@ package struct NodeGauges: Sendable {
         if let all = try? await standbys.all(), !all.isEmpty {
             metric(
                 "hivemind_volume_standby_age_seconds", "gauge", "Age of a volume's standby copy; +Inf without a copy.",
-                all.sorted { $0.key < $1.key }.map { key, status in
+                all.sorted(on: \.key).map { key, status in
                     let age: String = status.ageSeconds.map { "\($0)" } ?? "+Inf"
                     return ("{namespace=\"\(key.namespace)\",volume=\"\(key.name)\"}", age)
                 })

@@ -48,8 +48,8 @@ package struct TaskStats: Sendable {
         let (others, silent) = NodeCalls.gathered(answers, from: expected, \.usage)
         let usages: [TaskUsage]
         do { usages = try await here + others.flatMap(\.self) } catch { throw backend.problem(for: error) }
-        let used = Dictionary(usages.map { ($0.task, $0) }, uniquingKeysWith: { first, _ in first })
-        let names = Dictionary(nodes.map { ($0.id, $0.name) }, uniquingKeysWith: { first, _ in first })
+        let used = Dictionary(keepingFirst: usages.map { ($0.task, $0) })
+        let names = Dictionary(keepingFirst: nodes.map { ($0.id, $0.name) })
         let items = tasks.compactMap { task in
             used[task.id].map {
                 TaskStatsView(

@@ -384,7 +384,7 @@ package final class Agent: Service {
         guard options?.network == .host || options?.usesHost(.uts) == true, gethostname(&bytes, 255) == 0 else {
             return request.service.generatedHostname(of: request.origin)
         }
-        return String(decoding: bytes.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+        return String(utf8: bytes.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) })
     }
 
     /// Nil for one that has no address in the cluster.

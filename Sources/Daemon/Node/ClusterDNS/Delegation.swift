@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ClusterAdmin
 internal import Discovery
+internal import Idioms
 internal import Model
 internal import NodeDiscovery
 
@@ -43,7 +44,7 @@ struct Delegation: Hashable, Sendable {
 
     private func faults(ofServer name: String, _ plan: ZonePlan) -> [Fault] {
         // The name comes from another server.
-        let shown = name.filter { $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) }
+        let shown = name.filter { $0.isASCIIAlphanumeric(or: "-._") }
         let record = "`\(plan.domain) NS \(shown)`"
         let addresses = servers[name] ?? []
         let strangers = addresses.filter { address in !plan.entries.contains { $0.address == address } }

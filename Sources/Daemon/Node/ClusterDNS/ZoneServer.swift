@@ -108,7 +108,7 @@ package struct ZoneServer: NodeLoop {
 
     private func zone(_ facts: Facts) -> PublicZone {
         let plan = facts.plan
-        let hosts = Dictionary(plan.entries.map { ($0.label, $0.address) }) { first, _ in first }
+        let hosts = Dictionary(keepingFirst: plan.entries.map { ($0.label, $0.address) })
         return PublicZone(
             domain: plan.domain, nameServers: plan.nameServers.map(\.label), hosts: hosts,
             addresses: plan.addresses(health), texts: facts.challenges)

@@ -85,9 +85,9 @@ struct ClusterSearch: Sendable {
         let name: String = (text.hasSuffix(".") ? String(text.dropLast()) : text).lowercased()
         let prefix: String = "\(SRVLookup.service)."
         let domain: String = name.hasPrefix(prefix) ? String(name.dropFirst(prefix.count)) : name
-        let isValid: Bool = domain.split(separator: ".", omittingEmptySubsequences: false).allSatisfy { label in
+        let isValid: Bool = domain.parts(between: ".").allSatisfy { label in
             (1...63).contains(label.count)
-                && label.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-" || $0 == "_") }
+                && label.allSatisfy { $0.isASCIIAlphanumeric(or: "-_") }
         }
         guard isValid, domain.count + prefix.count <= 253 else {
             throw Problem(
@@ -97,7 +97,7 @@ struct ClusterSearch: Sendable {
     }
 
     private static func server(_ text: String) throws -> LookupSocket.Address {
-        let parts: [Substring] = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+        let parts: [Substring] = text.parts(between: ":", maxSplits: 1)
         guard let host = IPv4Address(parts[0]), let port = parts.count == 2 ? UInt16(parts[1]) : 53, port > 0 else {
             throw Problem(
                 .badRequest, "invalid DNS server \(Validation.shown(text))",

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerRuntime
 internal import FoundationEssentials
+internal import Idioms
 internal import Model
 internal import Replication
 
@@ -16,7 +17,7 @@ public struct ContainerStop: Encodable, Sendable {
     /// - Parameter limit: the longest time any container gets.
     /// - Throws: `DaemonError` when the daemon runs: it would start them again.
     public static func run(dataDirectory: String, within limit: Duration) async throws -> ContainerStop {
-        guard FileManager.default.fileExists(atPath: dataDirectory) else {
+        guard pathExists(dataDirectory) else {
             return ContainerStop(stopped: [], killed: [], left: [])
         }
         let lock = try DirectoryLock(dataDirectory)

@@ -61,11 +61,11 @@ public enum NameStandIn {
             handOver(names, in: directory, file)
             end.finish()
         }
-        guard status == 0 else { throw DaemonError("cannot start a thread: \(String(cString: strerror(status)))") }
+        guard status == 0 else { throw DaemonError("cannot start a thread: \(errorText(status))") }
         var table = try StateMachine.read(fileAt: state) { state in
             try Tables.make(state, index: try state.meta().appliedIndex).names
         }
-        if let data = FileManager.default.contents(atPath: "\(directory)/\(twinsName)") {
+        if let data = fileContents("\(directory)/\(twinsName)") {
             table.twins = try JSON.decode(IPv6Twins.self, from: data)
         }
         // Nobody is left who would ask.

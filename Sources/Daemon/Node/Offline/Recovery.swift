@@ -105,7 +105,7 @@ private struct Survivor {
                 hint: "run that command again first")
         }
         identity = try NodeFile.read(directory.path)
-        if FileManager.default.fileExists(atPath: "\(directory.path)/\(NodeIdentity.markName)") {
+        if pathExists("\(directory.path)/\(NodeIdentity.markName)") {
             throw Problem(
                 .conflict,
                 "`\(directory.path)` is in quarantine: it may have lost votes or log entries that it "

@@ -219,7 +219,7 @@ public enum Restoration {
             throw Problem(.notFound, "cannot read `\(file)`: \(NodeDirectory.text(errno))", hint: "check the path")
         }
         var status = stat()
-        guard stat(path, &status) == 0, let data = FileManager.default.contents(atPath: path),
+        guard stat(path, &status) == 0, let data = fileContents(path),
             data.count <= SnapshotManifest.encodedBytesMax
         else {
             throw Problem(

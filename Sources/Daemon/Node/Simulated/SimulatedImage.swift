@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
+internal import Idioms
 internal import Model
 
 /// A reference of the simulated registry.
@@ -13,7 +14,7 @@ struct SimulatedImage {
         do { try Validation.image(reference) } catch {
             throw SimulatedError(.imageInvalid, error.detail, hint: error.hint)
         }
-        let named = reference.split(separator: "@", maxSplits: 1, omittingEmptySubsequences: false)
+        let named = reference.parts(between: "@", maxSplits: 1)
         let base = named[0]
         let colon = base.lastIndex(of: ":")
         // A colon before a slash belongs to the registry's port.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 package import Model
 internal import Synchronization
 
@@ -88,7 +89,7 @@ package final class SimulatedNetworking: Networking {
     package func knock(
         _ others: [IPv4Address], from own: OverlayEnd, nonce: [UInt8], within limit: Duration
     ) async throws -> [IPv4Address: Knocks] {
-        Dictionary(others.map { ($0, Knocks.all) }, uniquingKeysWith: { first, _ in first })
+        Dictionary(keepingFirst: others.map { ($0, Knocks.all) })
     }
 
     /// Nobody can read what is never sent.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 package import Model
 internal import Synchronization
 
@@ -188,7 +189,7 @@ package final class SimulatedRuntime: Runtime {
     }
 
     package func images() async throws -> [ImageSummary] {
-        state.withLock { $0.images.values.sorted { $0.name < $1.name } }
+        state.withLock { $0.images.values.sorted(on: \.name) }
     }
 
     package func removeImage(_ reference: String) async throws {
@@ -397,7 +398,7 @@ package final class SimulatedRuntime: Runtime {
                 container.isPaused = $0.isPaused
                 container.networkOf = $0.spec.networkOf ?? $0.spec.hostContainer?.parts?.task
                 return container
-            }.sorted { $0.id < $1.id }
+            }.sorted(on: \.id)
         }
     }
 
@@ -411,7 +412,7 @@ package final class SimulatedRuntime: Runtime {
                     memoryLimitBytes: container.spec.service.resources.memoryBytes ?? 1 << 30, memoryPeakBytes: 1 << 20,
                     networkReceivedBytes: 0, networkSentBytes: 0, diskReadBytes: 0, diskWrittenBytes: 0, processes: 1,
                     threads: 1)
-            }.sorted { $0.task < $1.task }
+            }.sorted(on: \.task)
         }
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
 internal import Glibc
+internal import Idioms
 package import Model
 internal import NIOPosix
 internal import Synchronization
@@ -44,8 +45,8 @@ package final class SimulatedVolumes: VolumeDriver {
         let path = try path(key)
         return try await pool.runIfActive { [self] in
             try state.withLock { _ in
-                guard FileManager.default.fileExists(atPath: path) else { return nil }
-                let stored: Data? = FileManager.default.contents(atPath: Self.labelPath(of: path))
+                guard pathExists(path) else { return nil }
+                let stored: Data? = fileContents(Self.labelPath(of: path))
                 return StoredData(
                     label: try stored.map { try JSON.decode(DataLabel.self, from: $0) },
                     hasFiles: try !FileManager.default.contentsOfDirectory(atPath: path).isEmpty)
@@ -85,7 +86,7 @@ package final class SimulatedVolumes: VolumeDriver {
         let staged = "\(directory)/\(key.namespace)/.\(key.name)"
         try await pool.runIfActive {
             try Self.attempt("prepare", key) {
-                if FileManager.default.fileExists(atPath: staged) { try FileManager.default.removeItem(atPath: staged) }
+                if pathExists(staged) { try FileManager.default.removeItem(atPath: staged) }
                 try FileManager.default.createDirectory(atPath: staged, withIntermediateDirectories: true)
             }
         }
@@ -98,7 +99,7 @@ package final class SimulatedVolumes: VolumeDriver {
         try await pool.runIfActive { [self] in
             try state.withLock { _ in
                 try Self.attempt("replace", key) {
-                    if FileManager.default.fileExists(atPath: path) { try FileManager.default.removeItem(atPath: path) }
+                    if pathExists(path) { try FileManager.default.removeItem(atPath: path) }
                     try FileManager.default.moveItem(atPath: staged, toPath: path)
                     if let label { try Self.write(label, of: path) }
                 }
@@ -111,7 +112,7 @@ package final class SimulatedVolumes: VolumeDriver {
         _ = try path(key)
         let staged = "\(directory)/\(key.namespace)/.\(key.name)"
         try await pool.runIfActive {
-            guard FileManager.default.fileExists(atPath: staged) else { return }
+            guard pathExists(staged) else { return }
             try Self.attempt("clear", key) { try FileManager.default.removeItem(atPath: staged) }
         }
     }
@@ -121,7 +122,7 @@ package final class SimulatedVolumes: VolumeDriver {
         let path = try path(key)
         try await pool.runIfActive {
             unlink(Self.labelPath(of: path))
-            guard FileManager.default.fileExists(atPath: path) else { return }
+            guard pathExists(path) else { return }
             try Self.attempt("delete", key) { try FileManager.default.removeItem(atPath: path) }
         }
         state.withLock { _ = $0.seeded.remove(key) }
@@ -132,9 +133,9 @@ package final class SimulatedVolumes: VolumeDriver {
         let (old, target) = (try path(key), try path(new))
         try await pool.runIfActive { [self] in
             try state.withLock { _ in
-                guard FileManager.default.fileExists(atPath: old) else { return }
+                guard pathExists(old) else { return }
                 try Self.attempt("rename", key) {
-                    if FileManager.default.fileExists(atPath: target) {
+                    if pathExists(target) {
                         if try FileManager.default.contentsOfDirectory(atPath: old).isEmpty { return }
                         // Only an empty one gives way.
                         guard rmdir(target) == 0 else { throw SimulatedError(.volumeFailed, "\(target) is not empty") }
@@ -153,7 +154,7 @@ package final class SimulatedVolumes: VolumeDriver {
         let (old, target) = (try path(key), try path(ObjectKey(namespace: key.namespace, name: name)))
         try await pool.runIfActive { [self] in
             try state.withLock { state in
-                guard !FileManager.default.fileExists(atPath: target) else { return }
+                guard !pathExists(target) else { return }
                 try Self.attempt("set aside", key) {
                     try FileManager.default.createDirectory(atPath: old, withIntermediateDirectories: true)
                     try FileManager.default.moveItem(atPath: old, toPath: target)
@@ -166,7 +167,7 @@ package final class SimulatedVolumes: VolumeDriver {
 
     package func list() async throws -> [ObjectKey] {
         try await pool.runIfActive { [directory] in
-            guard FileManager.default.fileExists(atPath: directory) else { return [] }
+            guard pathExists(directory) else { return [] }
             var keys: [ObjectKey] = []
             for namespace in try FileManager.default.contentsOfDirectory(atPath: directory)
             where !namespace.hasPrefix(".") {

@@ -29,7 +29,7 @@ struct Installation: Sendable {
     func check(_ package: StagedPackage) throws {
         guard access(directory, W_OK) == 0 else {
             throw Problem(
-                .conflict, "cannot replace the programs in `\(directory)`: \(String(cString: strerror(errno)))",
+                .conflict, "cannot replace the programs in `\(directory)`: \(errorText(errno))",
                 hint: "make the directory writable for the daemon, or upgrade this node by hand")
         }
         let sizes: [Int64] = try targets(of: package).map { UpgradeFiles.size(of: $0.source) ?? 0 }
@@ -121,7 +121,7 @@ struct Installation: Sendable {
     }
 
     private var previousPrograms: [String] {
-        let names: [String] = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+        let names: [String] = directoryEntries(directory)
         return names.filter { $0.hasPrefix(".") && $0.hasSuffix(".upgrade-previous") }
     }
 

@@ -75,7 +75,7 @@ struct PackageTest: Sendable {
             return nil
         } catch {
             let log: [UInt8] = (try? UpgradeFiles.bytes(of: scratch + "/log", at: 0, count: 64 << 10)) ?? []
-            return error.detail + HostTool.lastLines(of: String(decoding: log, as: UTF8.self))
+            return error.detail + HostTool.lastLines(of: String(utf8: log))
         }
     }
 }

@@ -100,7 +100,7 @@ struct StagedPackage: Codable, Sendable {
 
     /// Nil if the text is not a version.
     static func version(_ text: some StringProtocol) -> String? {
-        let isPlain: Bool = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-+~".contains($0)) }
+        let isPlain: Bool = text.allSatisfy { $0.isASCIIAlphanumeric(or: ".-+~") }
         return isPlain && text.count <= 64 && text.first?.isNumber == true ? String(text) : nil
     }
 

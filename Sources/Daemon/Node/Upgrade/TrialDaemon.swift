@@ -98,7 +98,7 @@ final class TrialDaemon {
         guard Glibc.poll(&waiting, 1, 50) > 0 else { return nil }
         var bytes = [UInt8](repeating: 0, count: 400)
         let count: Int = recv(link, &bytes, bytes.count, Int32(MSG_DONTWAIT))
-        if count > 0 { return String(decoding: bytes[..<count], as: UTF8.self) }
+        if count > 0 { return String(utf8: bytes[..<count]) }
         usleep(10_000)
         return nil
     }

@@ -50,7 +50,7 @@ package actor UpgradeAgent: Service {
         self.stopNode = stopNode
         stableMilliseconds = Int64(min(minHealthy, .seconds(5)) / .milliseconds(1))
         lock = files.read(UpgradeLock.self, files.lock)
-        hasFiles = FileManager.default.fileExists(atPath: files.work)
+        hasFiles = pathExists(files.work)
         if !UpgradeProcess.isOnTrial, let attempt = files.read(UpgradeFiles.Attempt.self, files.attempt) {
             failure = attempt.failure ?? "the daemon was stopped during the upgrade"
         }

@@ -54,7 +54,7 @@ package actor UpgradeCoordinator: Service {
         try ensureDirectory(files.directory, mode: 0o700)
         try ensureDirectory(files.uploads, mode: 0o700)
         guard rename(upload, files.upload(sha256)) == 0 else {
-            throw Problem(.conflict, "cannot store the package: \(String(cString: strerror(errno)))")
+            throw Problem(.conflict, "cannot store the package: \(errorText(errno))")
         }
         uploads.append(sha256)
         return UpgradeUpload(sha256: sha256)

@@ -52,7 +52,7 @@ struct UpgradeFiles: Sendable {
 
     /// Nil if the file is missing or damaged.
     func read<Value: Decodable>(_ type: Value.Type, _ path: String) -> Value? {
-        FileManager.default.contents(atPath: path).flatMap { try? JSON.decode(type, from: $0) }
+        fileContents(path).flatMap { try? JSON.decode(type, from: $0) }
     }
 
     func write(_ value: some Encodable, _ path: String) throws {
@@ -92,7 +92,7 @@ struct UpgradeFiles: Sendable {
     }
 
     static func remove(_ path: String) throws {
-        if FileManager.default.fileExists(atPath: path) { try FileManager.default.removeItem(atPath: path) }
+        if pathExists(path) { try FileManager.default.removeItem(atPath: path) }
     }
 
     /// Nil unless the path is a regular file.

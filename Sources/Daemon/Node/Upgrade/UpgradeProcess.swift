@@ -78,7 +78,7 @@ package enum UpgradeProcess {
         }
         let list: [UInt8] =
             (try? UpgradeFiles.bytes(of: "/proc/self/task/\(getpid())/children", at: 0, count: 4096)) ?? []
-        let children: [Int32] = String(decoding: list, as: UTF8.self).split(separator: " ").compactMap { Int32($0) }
+        let children: [Int32] = String(utf8: list).split(separator: " ").compactMap { Int32($0) }
         inheritedChildren.withLock { $0 = children }
     }
 
@@ -99,12 +99,12 @@ package enum UpgradeProcess {
     static var hasInheritedChildren: Bool { inheritedChildren.withLock { !$0.isEmpty } }
 
     static func text(of sockets: [String: Int32]) -> String {
-        String(decoding: (try? JSON.encodeExact(sockets)) ?? Data(), as: UTF8.self)
+        String(utf8: (try? JSON.encodeExact(sockets)) ?? Data())
     }
 
     /// Replaces this process with `program`, which gets the same arguments, the standard streams and `sockets`.
     static func exec(_ program: String, sockets: [String: Int32], adding: [String: String] = [:]) -> ProgramFault {
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd")) ?? [] {
+        for name in directoryEntries("/proc/self/fd") {
             guard let file = Int32(name), file > 2 else { continue }
             _ = fcntl(file, F_SETFD, sockets.values.contains(file) ? 0 : FD_CLOEXEC)
         }

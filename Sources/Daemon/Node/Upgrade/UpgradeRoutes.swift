@@ -5,6 +5,7 @@ internal import FeatureAPI
 internal import FoundationEssentials
 package import HTTPAPI
 internal import HTTPTypes
+internal import Idioms
 internal import Model
 internal import Raft
 internal import Replication
@@ -84,14 +85,14 @@ package struct UpgradeRoutes: Sendable {
         // Read after the answers, so that the leader and the versions are at least as recent as the reports.
         let (rows, level) = try await backend.state.read { (try $0.nodes(), try $0.meta().level) }
         let leader: UInt64? = backend.core.status.consensus.leader
-        let nodes: [UpgradeView.Node] = rows.sorted { $0.name < $1.name }.map { row in
+        let nodes: [UpgradeView.Node] = rows.sorted(on: \.name).map { row in
             UpgradeView.Node(
                 name: row.name, version: row.version, state: row.liveness.rawValue, isVoter: row.role == .voter,
                 report: answers[row.id]?.report)
         }
         var view = UpgradeView(
             leader: rows.first { $0.member == leader }?.name, featureLevel: level.rawValue, nodes: nodes)
-        let runs: [UpgradeProgress] = answers.values.compactMap(\.run).sorted { $0.startedAt < $1.startedAt }
+        let runs: [UpgradeProgress] = answers.values.compactMap(\.run).sorted(on: \.startedAt)
         view.run = runs.first { $0.state == .running } ?? runs.last
         return view
     }
@@ -104,7 +105,7 @@ package struct UpgradeRoutes: Sendable {
         try UpgradePlan.check(try await view())
         do {
             // All upgrades lock in the same order, so exactly one of two concurrent ones succeeds.
-            for node in try await backend.state.read({ try $0.nodes() }).sorted(by: { $0.name < $1.name }) {
+            for node in try await backend.state.read({ try $0.nodes() }).sorted(on: \.name) {
                 try await ask(.beginUpgrade(lock: lock), of: node)
             }
         } catch {

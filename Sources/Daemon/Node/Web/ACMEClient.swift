@@ -130,7 +130,7 @@ struct ACMEClient: Sendable {
             let order = try Self.decode(Order.self, answer)
             if order.status == "invalid" { throw Fault(message: Self.complaint(answer.body)) }
             if order.status == "valid", let url = order.certificate {
-                let chain = String(decoding: try await session.read(url).body, as: UTF8.self)
+                let chain = String(utf8: try await session.read(url).body)
                 return try Self.issued(chain + "\n" + pending.key, for: domain)
             }
             var wish: Int? = Self.retrySeconds(answer)

@@ -174,7 +174,7 @@ package struct CertificateKeeper: Controller {
         var row = WebCertificateRow(name: given.name, source: .given, open: "\(given.version)", triedAt: now)
         do {
             let bytes = try await WebCertificates(seal: seal).open(.secret(given.secret, given.version))
-            let certificate = try KeyPair(String(decoding: bytes.bytes, as: UTF8.self)).certificate
+            let certificate = try KeyPair(String(utf8: bytes.bytes)).certificate
             row.startsAt = certificate.notValidBefore.timestamp
             row.endsAt = certificate.notValidAfter.timestamp
         } catch {
@@ -253,7 +253,7 @@ package struct CertificateKeeper: Controller {
     }
 
     private func save(_ order: ACMEClient.PendingOrder, for row: WebCertificateRow) async throws {
-        let sealed = try await seal.seal(Secret(String(decoding: try JSON.encodeExact(order), as: UTF8.self)))
+        let sealed = try await seal.seal(Secret(String(utf8: try JSON.encodeExact(order))))
         try await update(row) { $0.sealedOrder = sealed }
     }
 
@@ -393,7 +393,7 @@ package struct CertificateKeeper: Controller {
     }
 
     private func open(_ row: WebCertificateRow) throws -> String {
-        String(decoding: try WebCertificates.open(row, row.name, seal.files).bytes, as: UTF8.self)
+        String(utf8: try WebCertificates.open(row, row.name, seal.files).bytes)
     }
 
     private func put(_ row: WebCertificateRow, _ text: String) async throws {

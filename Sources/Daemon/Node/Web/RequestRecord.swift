@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import Idioms
 package import Model
 
 /// A web request as a line of the log: words for whoever looks for it, a tab, and what people see. Pure.
@@ -31,7 +32,7 @@ package struct RequestRecord: Hashable, Sendable {
     package var text: String {
         var bytes: [UInt8] = []
         append(to: &bytes)
-        return String(decoding: bytes, as: UTF8.self)
+        return String(utf8: bytes)
     }
 
     /// Its `text`, without a string for each part: a busy node writes ten thousand in a second.
@@ -82,7 +83,7 @@ package struct RequestRecord: Hashable, Sendable {
         request.fault = shown.count == 9 ? WebRequestFault(rawValue: shown[8]) : nil
         namespace = known(head[0])
         if let namespace, let who = known(shown[7]) {
-            let parts = who.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
+            let parts = who.parts(between: ".", maxSplits: 1)
             let names = parts[0].split(separator: "/").map(String.init)
             // A disk may give back what was never written.
             guard let app = names.first, let service = names.last else { return nil }

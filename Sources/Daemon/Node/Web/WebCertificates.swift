@@ -39,14 +39,14 @@ package final class WebCertificates: Sendable {
                 return nil
             }
         }
-        for (domain, source) in plan.certificates.sorted(by: { $0.key < $1.key }) {
+        for (domain, source) in plan.certificates.sorted(on: \.key) {
             let old = good.withLock { $0[domain] }
             guard let bytes = await content(source, domain, "the certificate for `\(domain)`") else {
                 table.certificates[domain] = old
                 continue
             }
             do throws(KeyPair.Fault) {
-                let pair = try KeyPair(String(decoding: bytes.bytes, as: UTF8.self), for: domain)
+                let pair = try KeyPair(String(utf8: bytes.bytes), for: domain)
                 table.certificates[domain] = SecretBytes(Array(pair.text.utf8))
                 // What the cluster has made it makes anew.
                 guard case .secret = source, let fault = pair.fault(at: Date(Clock.now())) else { continue }

@@ -3,6 +3,7 @@ package import APIModel
 internal import BaseText
 internal import FoundationEssentials
 package import HTTPTypes
+internal import Idioms
 package import Model
 package import NIOCore
 package import Store
@@ -70,7 +71,7 @@ package struct APIRequest: Sendable {
     private static func decoded(_ query: String) throws(Problem) -> [String: String] {
         var result: [String: String] = [:]
         for pair in query.split(separator: "&") {
-            let halves = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            let halves = pair.parts(between: "=", maxSplits: 1)
             guard let key = percentDecoded(halves[0]),
                 let value = halves.count == 2 ? percentDecoded(halves[1]) : ""
             else {
@@ -266,7 +267,7 @@ extension APIRequest {
                 }
                 return .array(values)
             case .object(var members):
-                for (key, member) in members.sorted(by: { $0.key < $1.key }) {
+                for (key, member) in members.sorted(on: \.key) {
                     steps.append(steps.isEmpty ? key : ".\(key)")
                     members[key] = replacingNumbers(in: member, except: kept)
                     steps.removeLast()

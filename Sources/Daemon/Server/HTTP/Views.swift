@@ -201,7 +201,7 @@ package enum Views {
         view.replica = row.replica
         view.incidents = incidents
         view.containers = row.spec.otherContainers.isEmpty ? nil : row.spec.containerNames
-        view.devices = row.devices.isEmpty ? nil : row.devices
+        view.devices = row.devices.nilIfEmpty
         let isAwaited = row.goal == .run && row.status.state <= .running
         view.health = !isAwaited ? TaskHealth.none : health ?? (row.status.ready ? TaskHealth.none : .starting)
         return view

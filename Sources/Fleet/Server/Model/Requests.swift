@@ -2,6 +2,7 @@
 package import BaseText
 internal import FleetProtocol
 package import FoundationEssentials
+internal import Idioms
 package import Model
 
 // The bodies of the hub's admin API, and their rules.
@@ -68,7 +69,7 @@ package struct CommandRequest: Codable, Sendable {
     }
 
     private static func app(_ name: String, _ namespace: String?) throws -> String {
-        let namespace = namespace.flatMap { $0.isEmpty ? nil : $0 } ?? "default"
+        let namespace = namespace?.nilIfEmpty ?? "default"
         try Validation.name(name, kind: "app")
         try Validation.name(namespace, kind: "namespace")
         return "\(namespace)/\(name)"
@@ -151,7 +152,7 @@ package func requireShortText(_ text: String, _ subject: String) throws(Problem)
 
 package func requireLabels(_ labels: [String: String]) throws(Problem) {
     try requireRange(labels.count, 0...32, "the number of labels")
-    for (key, value) in labels.sorted(by: { $0.key < $1.key }) {
+    for (key, value) in labels.sorted(on: \.key) {
         try requireShortText(key, "label key")
         if !value.isEmpty { try requireShortText(value, "label value") }
     }

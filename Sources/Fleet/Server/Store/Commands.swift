@@ -3,6 +3,7 @@ internal import BaseText
 package import FleetProtocol
 internal import FoundationEssentials
 internal import GRDB
+internal import Idioms
 internal import Model
 
 extension HubTransaction {
@@ -110,7 +111,7 @@ extension HubTransaction {
             """
             UPDATE commands SET output = ?, output_end = coalesce(output_end, 0) + ?
             WHERE id = ? AND state = 'delivered'
-            """, String(decoding: kept, as: UTF8.self), added.count, id)
+            """, String(utf8: kept), added.count, id)
     }
 
     /// The first result counts. A late one is stored, but it changes neither the command's state nor its rollout.
@@ -128,7 +129,7 @@ extension HubTransaction {
         if (result.metadata?.jsonText.utf8.count ?? 0) > Self.shortTextBytesMax { result.metadata = nil }
         try run("UPDATE commands SET result = ? WHERE id = ?", JSON.encodeExact(result), id)
         guard !state.hasEnded else { return }
-        let error = result.error.flatMap { $0.isEmpty ? nil : $0 } ?? "the cluster reported a failure without a reason"
+        let error = result.error?.nilIfEmpty ?? "the cluster reported a failure without a reason"
         try end(id, result.success ? .succeeded : .failed, error: result.success ? nil : error)
         try advanceRollouts()
     }
@@ -191,6 +192,6 @@ extension HubTransaction {
 
 extension String {
     fileprivate func cut(to bytes: Int) -> String {
-        utf8.count <= bytes ? self : String(decoding: utf8.prefix(bytes), as: UTF8.self) + "\n[truncated]"
+        utf8.count <= bytes ? self : String(utf8: utf8.prefix(bytes)) + "\n[truncated]"
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
 internal import Glibc
+internal import Idioms
 package import Model
 internal import Programs
 
@@ -40,7 +41,7 @@ package struct DataDirectory: Sendable {
         var bytes = [UInt8](repeating: 0, count: 256)
         guard lockf(descriptor, F_TEST, 0) != 0, case let count = read(descriptor, &bytes, bytes.count), count > 0
         else { return nil }
-        return String(decoding: bytes[..<count], as: UTF8.self)
+        return String(utf8: bytes[..<count])
     }
 
     /// - Returns: whether the token is new.
@@ -55,7 +56,7 @@ package struct DataDirectory: Sendable {
 
     private func failure(_ verb: String, _ file: String, _ number: Int32 = errno) -> Problem {
         Problem(
-            .internal, "cannot \(verb) \(file): \(String(cString: strerror(number)))",
+            .internal, "cannot \(verb) \(file): \(errorText(number))",
             hint: "check the disk and the permissions of \(path)")
     }
 }

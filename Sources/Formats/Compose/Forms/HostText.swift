@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 extension Reading {
     /// `name:address` or `name=address` in a list, or a map of one or several. Becomes a list of `name=address`.
@@ -42,7 +43,7 @@ enum IPAddressText {
     static func isValid(_ text: String) -> Bool { text.contains(":") ? isVersion6(text) : isVersion4(text[...]) }
 
     private static func isVersion4(_ text: Substring) -> Bool {
-        let parts = text.split(separator: ".", omittingEmptySubsequences: false)
+        let parts = text.parts(between: ".")
         return parts.count == 4
             && parts.allSatisfy { part in
                 part.utf8.allSatisfy { (0x30...0x39).contains($0) } && (0...255).contains(Int(part) ?? -1)
@@ -55,7 +56,7 @@ enum IPAddressText {
         guard halves.count <= 2 else { return false }
         var groups = 0
         for half in halves where !half.isEmpty {
-            let parts = half.split(separator: ":", omittingEmptySubsequences: false)
+            let parts = half.parts(between: ":")
             for (index, part) in parts.enumerated() {
                 if part.contains("."), index == parts.count - 1, isVersion4(part) {
                     groups += 2

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 /// The texts that stand for a map: `./data:/data:ro`, `/dev/fuse`, or the value of one key.
 extension Reading {
@@ -49,7 +50,7 @@ extension Reading {
 
     /// At colons, but for that of a Windows drive. Where nothing follows, a letter is the name of a volume: `v:/data`.
     private static func split(_ text: String) -> [String] {
-        var parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+        var parts = text.parts(between: ":").map(String.init)
         if parts.count == 2 { return parts }
         var index = 0
         // A mount has at most three parts, and each removal moves all later ones.
@@ -64,7 +65,7 @@ extension Reading {
 
     /// `source[:target[:permissions]]`, or a CDI name such as `vendor.com/gpu=0`.
     private mutating func device(_ text: String, at place: Place) -> Mapping? {
-        let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+        let parts = text.parts(between: ":").map(String.init)
         guard parts.count <= 3, parts.allSatisfy({ !$0.isEmpty }) else {
             findings.fail(
                 .invalidValue, "invalid device `\(text)`", key: trail, at: place,

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 /// `[[ip:]host:]container[/protocol]`, with ranges opened up: one entry for each port of the container.
 extension Reading {
@@ -32,13 +33,13 @@ extension Reading {
     }
 
     private mutating func open(_ text: String, at place: Place) -> [Value] {
-        let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+        let parts = text.parts(between: "/", maxSplits: 1)
         let `protocol` = parts.count > 1 ? parts[1].lowercased() : "tcp"
         guard ["tcp", "udp", "sctp"].contains(`protocol`) else {
             return refuse(text, "the protocol must be tcp, udp or sctp, not `\(`protocol`)`", at: place)
         }
         // What stands before the last two is an address, and an IPv6 one has colons itself.
-        var numbers = parts[0].split(separator: ":", omittingEmptySubsequences: false)
+        var numbers = parts[0].parts(between: ":")
         let container = numbers.popLast() ?? ""
         let host = numbers.popLast() ?? ""
         var address = numbers.joined(separator: ":")
@@ -87,7 +88,7 @@ extension Reading {
     }
 
     static func range(_ text: some StringProtocol, from least: Int = 1) -> ClosedRange<Int>? {
-        let ends = text.split(separator: "-", omittingEmptySubsequences: false).map { end in
+        let ends = text.parts(between: "-").map { end in
             end.utf8.allSatisfy { (0x30...0x39).contains($0) } ? Int(end) : nil
         }
         guard (1...2).contains(ends.count), let first = ends[0], let last = ends[ends.count - 1] else { return nil }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 /// Gives the values of one file the long form that `Schema` names, and says what does not fit.
 ///
@@ -169,7 +170,7 @@ struct Reading {
         var result = Mapping()
         for entry in value.list ?? [] {
             guard let text = text(entry) else { continue }
-            let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            let parts = text.parts(between: "=", maxSplits: 1)
             result[String(parts[0])] = Value(parts.count > 1 ? .text(String(parts[1])) : empty, at: entry.place)
         }
         return changed(value, .map(result))

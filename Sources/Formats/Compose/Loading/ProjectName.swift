@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 /// Names of projects: lower case, digits, `_` and `-`, the first a letter or a digit.
 enum ProjectName {
     /// Makes a name of any text; empty when nothing is left.
     static func make(_ text: String) -> String {
-        let allowed = text.lowercased().filter { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_" || $0 == "-") }
+        let allowed = text.lowercased().filter { $0.isASCIIAlphanumeric(or: "_-") }
         return String(allowed.drop { $0 == "_" || $0 == "-" })
     }
 

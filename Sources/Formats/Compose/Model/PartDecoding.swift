@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 extension Project.Build {
     init(_ map: Mapping) {
@@ -37,7 +38,7 @@ extension Project.HealthCheck {
 extension Project.Restart {
     /// `no`, `always`, `unless-stopped`, `on-failure` or `on-failure:3`.
     init?(_ text: String) {
-        let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+        let parts = text.parts(between: ":", maxSplits: 1)
         switch parts.first {
         case "no" where parts.count == 1: self = .no
         case "always" where parts.count == 1: self = .always

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 /// Puts variables into a text: `$NAME`, `${NAME}`, `${NAME:-other}` and its relatives, `$$` for a dollar sign.
 ///
@@ -36,7 +37,7 @@ struct Interpolation {
     mutating func expand(_ text: String) throws(Failure) -> String {
         blanks = []
         guard text.utf8.contains(UInt8(ascii: "$")) else { return text }
-        return String(decoding: try expand(Array(text.utf8)[...], depth: 0), as: UTF8.self)
+        return String(utf8: try expand(Array(text.utf8)[...], depth: 0))
     }
 
     private mutating func expand(_ text: ArraySlice<UInt8>, depth: Int) throws(Failure) -> [UInt8] {
@@ -139,7 +140,7 @@ struct Interpolation {
     private static func isLetter(_ byte: UInt8) -> Bool {
         (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte | 0x20)
     }
-    private static func text(_ bytes: ArraySlice<UInt8>) -> String { String(decoding: bytes, as: UTF8.self) }
+    private static func text(_ bytes: ArraySlice<UInt8>) -> String { String(utf8: bytes) }
 }
 
 extension Interpolation.Failure {

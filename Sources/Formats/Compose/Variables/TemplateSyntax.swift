@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 /// Compose's YAML and variables for app templates, which must be adapted before they are Compose files.
 package enum TemplateSyntax {
@@ -49,13 +50,13 @@ package enum TemplateSyntax {
             let isBraced: Bool = rest.first == UInt8(ascii: "{")
             let name: ArraySlice<UInt8> = Interpolation.name(rest.dropFirst(isBraced ? 1 : 0))
             guard !name.isEmpty else { continue }
-            var reference: Reference = Reference(name: String(decoding: name, as: UTF8.self))
+            var reference: Reference = Reference(name: String(utf8: name))
             let end = min(closing[rest.startIndex] ?? .max, lastClosing[rest.prefix(4_096).endIndex - 1])
             if isBraced, end > name.endIndex {
                 var tail: ArraySlice<UInt8> = rest[name.endIndex..<end]
                 if tail.first == UInt8(ascii: ":") { tail.removeFirst() }
                 reference.sign = tail.popFirst().map { Character(Unicode.Scalar($0)) }
-                reference.text = String(decoding: tail, as: UTF8.self)
+                reference.text = String(utf8: tail)
             }
             found.append(reference)
             rest = rest[name.endIndex...]

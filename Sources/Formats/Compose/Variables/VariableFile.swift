@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 /// A file of variables: `.env`, and what `env_file` names. `NAME=value`, `NAME: value` or `export NAME=value`, one to a line;
 /// `NAME` alone takes what is set outside, and is unset when nothing is.
@@ -56,11 +57,11 @@ package struct VariableFile {
 
     /// `format: raw`: what follows the first `=` counts as it stands, quotes, `#` and `$` included.
     mutating func readRaw(_ text: String) {
-        for (number, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
+        for (number, line) in text.parts(between: "\n").enumerated() {
             self.line = number + 1
             let line = line.drop { $0 == " " || $0 == "\t" }
             guard let first = line.first, first != "#" else { continue }
-            let parts = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            let parts = line.parts(between: "=", maxSplits: 1)
             let name = String(parts[0])
             if name.isEmpty || name.contains(where: \.isWhitespace) {
                 fail("invalid environment variable name `\(name.prefix(40))`", hint: "use one NAME=value per line")

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 import Yams
 
 /// What the parser found, in words that help: most are tabs, missing blanks and keys that stand twice.
@@ -33,7 +34,7 @@ enum SyntaxFault {
     private static func explain(
         _ problem: String, context: YamlError.Context?, mark: Mark, text: String, file: String
     ) -> Fault {
-        let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
+        let lines = text.parts(between: "\n")
         func line(_ number: Int) -> Substring { number > 0 && number <= lines.count ? lines[number - 1] : "" }
         func fault(_ number: Int, _ message: String, _ hint: String?, _ code: Fault.Code = .syntax) -> Fault {
             Fault(code: code, place: Place(file: file, line: number), key: "", message: message, hint: hint)
@@ -78,7 +79,7 @@ enum SyntaxFault {
 
     /// The lines where a key stands in the same column, before anything stands further left.
     private static func lines(of key: String, from mark: Mark, text: String) -> (first: Int, second: Int?) {
-        let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
+        let lines = text.parts(between: "\n")
         for number in max(mark.line, 1)..<max(lines.count, mark.line, 1) where number < lines.count {
             let line = lines[number]
             let blanks = line.prefix { $0 == " " }.count

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import BaseText
+internal import Idioms
 package import Model
 package import Projects
 
@@ -27,14 +28,14 @@ package struct KubeExport: Sendable {
         }
         if let ingress = web.ingress { workloads.append(ingress) }
         losses += web.losses
-        objects = claims.sorted { $0.key < $1.key }.map { Self.claim($0.key, isShared: $0.value) } + workloads
+        objects = claims.sorted(on: \.key).map { Self.claim($0.key, isShared: $0.value) } + workloads
         if !claims.isEmpty {
             losses.append("volumes: each claim requests 1Gi; set the real size, and copy the data yourself")
         }
         for (kind, word, command) in [
             (FileKind.config, "ConfigMap", "configmap"), (.secret, "Secret", "secret generic"),
         ] {
-            for (name, list) in (keys[kind] ?? [:]).sorted(by: { $0.key < $1.key }) {
+            for (name, list) in (keys[kind] ?? [:]).sorted(on: \.key) {
                 let files = list.sorted().map { "--from-file=\($0)" }.joined(separator: " ")
                 losses.append(
                     "\(word) `\(name)` is not exported; create it with: kubectl create \(command) \(name) "
@@ -59,7 +60,7 @@ package struct KubeExport: Sendable {
 
     /// Longer texts, and those with other characters, are annotations.
     private static func isLabel(_ value: String) -> Bool {
-        value.utf8.count < 64 && value.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }
+        value.utf8.count < 64 && value.allSatisfy { $0.isASCIIAlphanumeric(or: "-_.") }
             && value.first.map { $0.isLetter || $0.isNumber } != false
             && value.last.map { $0.isLetter || $0.isNumber } != false
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Idioms
 internal import Model
 internal import Projects
 
@@ -63,7 +64,7 @@ struct KubePodExport: Sendable {
             if Int64(group) == nil { lose("the group `\(group)` is not exported; use its numeric GID") }
             return Int64(group).map { JSONValue.integer($0) }
         }
-        let settings: [JSONValue] = (options.sysctls ?? [:]).sorted { $0.key < $1.key }.map {
+        let settings: [JSONValue] = (options.sysctls ?? [:]).sorted(on: \.key).map {
             ["name": .text($0.key), "value": .text($0.value)]
         }
         pod["securityContext"] = Self.map([
@@ -141,14 +142,14 @@ struct KubePodExport: Sendable {
         let options = service.options ?? ContainerOptions()
         mounts = []
         addMounts(options)
-        var variables: [JSONValue] = service.environment.sorted { $0.key < $1.key }.map {
+        var variables: [JSONValue] = service.environment.sorted(on: \.key).map {
             ["name": .text($0.key), "value": Self.literal($0.value)]
         }
         let paths: [ContainerFact: String] = [
             .hostname: "metadata.name", .address: "status.podIP", .node: "spec.nodeName", .nodeAddress: "status.hostIP",
             .task: "metadata.uid", .ordinal: "metadata.labels['apps.kubernetes.io/pod-index']",
         ]
-        for (name, fact) in (options.facts ?? [:]).sorted(by: { $0.key < $1.key }) {
+        for (name, fact) in (options.facts ?? [:]).sorted(on: \.key) {
             variables.append([
                 "name": .text(name), "valueFrom": ["fieldRef": ["fieldPath": .text(paths[fact] ?? "")]],
             ])
@@ -225,7 +226,7 @@ struct KubePodExport: Sendable {
         func bare(_ names: [String]) -> JSONValue? {
             Self.list(names.map { .text($0.hasPrefix("CAP_") ? String($0.dropFirst(4)) : $0) })
         }
-        let names = (service.user ?? "").split(separator: ":", omittingEmptySubsequences: false)
+        let names = (service.user ?? "").parts(between: ":")
         let user = names.map { Int64($0) }
         let isNamed: Bool = names.first.map { !["", "root"].contains($0) && Int64($0) == nil } == true
         if names.contains(where: { !$0.isEmpty && Int64($0) == nil }) {

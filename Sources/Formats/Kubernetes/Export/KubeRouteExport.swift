@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Idioms
 internal import Model
 internal import Projects
 
@@ -18,7 +19,7 @@ struct KubeRouteExport: Sendable {
         var secured: Set<String> = []
         // The other routes of the domain would also serve a protected path.
         let closed: [String] = routes.filter { $0.spec.hasLogin || $0.spec.allow != nil }.map(\.address.domain)
-        for route in routes.sorted(by: { $0.address.description < $1.address.description }) {
+        for route in routes.sorted(on: \.address.description) {
             let (address, spec) = (route.address, route.spec)
             guard !closed.contains(address.domain) else {
                 losses.append("route \(address) is not exported: an Ingress has no login or address list")
@@ -46,7 +47,7 @@ struct KubeRouteExport: Sendable {
             if !unsaid.isEmpty { losses.append("route \(address): an Ingress has no equivalent for \(unsaid)") }
         }
         guard !paths.isEmpty else { return }
-        let rules = paths.sorted { $0.key < $1.key }.map { entry -> JSONValue in
+        let rules = paths.sorted(on: \.key).map { entry -> JSONValue in
             ["host": .text(entry.key), "http": ["paths": .array(entry.value)]]
         }
         var body: [String: JSONValue] = ["rules": .array(rules)]

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
+internal import Idioms
 internal import Model
 
 /// Reads the keys of a service that set cgroup values and namespaces.
@@ -21,7 +22,7 @@ struct KernelMapping: Sendable {
     mutating func apply(to options: inout ContainerOptions, limits: Resources) {
         // The kernel limits the weight in the same way.
         options.cpuShares = service["cpu_shares"]?.integer.map { min(max($0, 2), 262_144) }
-        options.cpuset = service["cpuset"]?.text.flatMap { $0.isEmpty ? nil : $0 }
+        options.cpuset = service["cpuset"]?.text?.nilIfEmpty
         options.oomScoreAdjustment = service["oom_score_adj"]?.integer
         options.oomKillDisabled = service["oom_kill_disable"]?.bool == true ? true : nil
         options.swappiness = service["mem_swappiness"]?.text.flatMap { Int($0) }.flatMap { $0 < 0 ? nil : $0 }
@@ -63,7 +64,7 @@ struct KernelMapping: Sendable {
 
     private mutating func namespaces(_ options: inout ContainerOptions) {
         let shared: [HostNamespace] = HostNamespace.allCases.filter { service[$0.rawValue]?.text == "host" }
-        options.hostNamespaces = shared.isEmpty ? nil : shared
+        options.hostNamespaces = shared.nilIfEmpty
         options.hostProcesses = service.pidNamespace == "host" ? true : nil
         (options.ipcOf, options.processesOf) = (lookUp(service.ipcNamespace), lookUp(service.pidNamespace))
         for (key, other) in [("ipc", options.ipcOf), ("pid", options.processesOf), ("uts", nil), ("cgroup", nil)] {

@@ -33,7 +33,7 @@ struct TmpfsMapping: Sendable {
 
     /// - Parameter text: `PATH` or `PATH:OPTIONS`.
     init(_ text: String) throws(CLIError) {
-        let parts: [Substring] = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+        let parts: [Substring] = text.parts(between: ":", maxSplits: 1)
         try self.init(target: String(parts[0]), options: parts.count > 1 ? String(parts[1]) : "")
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
+internal import Idioms
 internal import Model
 
 /// Which services of a project hear each other, and others. Pure.
@@ -9,7 +10,7 @@ struct ProjectNetworks: Sendable {
     private let namesNetworks: Bool
 
     init(_ project: Project) {
-        networks = Dictionary(project.networks.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
+        networks = Dictionary(keepingFirst: project.networks.map { ($0.name, $0) })
         let usual = networks["default"].map {
             !$0.isExternal && !$0.isInternal && $0.realName == "\(project.name)_default"
         }

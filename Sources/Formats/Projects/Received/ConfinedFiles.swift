@@ -2,6 +2,7 @@
 internal import BaseText
 internal import Compose
 internal import Glibc
+internal import Idioms
 
 /// A directory of the node, as a project sees it. The project can read no other file, and nothing that it stores
 /// depends on the directory's temporary path.
@@ -22,7 +23,7 @@ struct ConfinedFiles: Sendable {
     /// The path on the node. Nil if the path leaves the directory, also through a symbolic link.
     func real(_ path: String) -> String? {
         guard "\(path)/".hasBytePrefix("\(Self.root)/") else { return nil }
-        let real: String = directory + String(decoding: path.utf8.dropFirst(Self.root.utf8.count), as: UTF8.self)
+        let real: String = directory + String(utf8: path.utf8.dropFirst(Self.root.utf8.count))
         return Self.isInside(real, directory) ? real : nil
     }
 
@@ -54,7 +55,7 @@ struct ConfinedFiles: Sendable {
         var info = stat()
         while lstat(existing, &info) != 0 {
             guard let slash = existing.utf8.lastIndex(of: UInt8(ascii: "/")) else { return false }
-            existing = String(decoding: existing.utf8[..<slash], as: UTF8.self)
+            existing = String(utf8: existing.utf8[..<slash])
         }
         // A broken link counts as outside, so that the result does not reveal which files the machine has.
         guard let target = resolved(existing) else { return false }

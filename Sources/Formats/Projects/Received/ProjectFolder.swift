@@ -70,7 +70,7 @@ struct ProjectFolder: Sendable {
 
     /// `tar -c shop` and the downloads of git servers put the project into one directory.
     static func unwrapped(_ job: ProjectJob) -> String {
-        let names = ((try? FileManager.default.contentsOfDirectory(atPath: job.folder)) ?? []).filter {
+        let names = directoryEntries(job.folder).filter {
             !finderNames.contains($0)
         }
         // A link could lead to any directory of the node.
@@ -140,6 +140,6 @@ struct ProjectFolder: Sendable {
 
 extension LocalFiles {
     fileprivate func mentionsComposeFile(in directory: String) -> Bool {
-        String(decoding: (try? read("\(directory)/.env")) ?? [], as: UTF8.self).containsBytes("COMPOSE_FILE")
+        String(utf8: (try? read("\(directory)/.env")) ?? []).containsBytes("COMPOSE_FILE")
     }
 }

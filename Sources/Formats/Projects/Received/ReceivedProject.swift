@@ -143,7 +143,7 @@ package enum ReceivedProject {
         let above: String = String(loneDirectory.dropLast(ConfinedFiles.root.count))
         @Sendable func usual(_ path: String) -> String {
             "\(path)/".hasBytePrefix("\(loneDirectory)/")
-                ? String(decoding: path.utf8.dropFirst(above.utf8.count), as: UTF8.self) : "/"
+                ? String(utf8: path.utf8.dropFirst(above.utf8.count)) : "/"
         }
         let inner: FileAccess = folder.files.access
         let access: FileAccess = FileAccess(

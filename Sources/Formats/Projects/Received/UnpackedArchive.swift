@@ -4,6 +4,7 @@ internal import Crypto
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc
+internal import Idioms
 internal import Model
 
 /// Turns the unpacked files of an upload into those of its sender's folder, and reports where that is impossible. Blocks.
@@ -35,7 +36,7 @@ struct UnpackedArchive: Codable, Sendable {
             // An archive may have fixed times, and the builder skips a file whose size and time it knows.
             guard utimensat(AT_FDCWD, entry.path, nil, AT_SYMLINK_NOFOLLOW) == 0 || entry.type == S_IFLNK else {
                 throw Problem(
-                    .internal, "cannot set the times of the archive's files: \(String(cString: strerror(errno)))")
+                    .internal, "cannot set the times of the archive's files: \(errorText(errno))")
             }
         }
         notes = Self.notes(on: entries, in: job.folder, isFromGit: isFromGit)
@@ -85,7 +86,7 @@ struct UnpackedArchive: Codable, Sendable {
     }
 
     private static func notes(on entries: [Entry], in folder: String, isFromGit: Bool) -> [String] {
-        func text(_ entry: Entry) -> String { String(decoding: start(of: entry, count: 64 << 10), as: UTF8.self) }
+        func text(_ entry: Entry) -> String { String(utf8: start(of: entry, count: 64 << 10)) }
         let pointers = entries.filter {
             $0.info.st_size < pointerBytesMax && start(of: $0, count: pointerStart.count) == pointerStart
         }
@@ -140,6 +141,6 @@ struct UnpackedArchive: Codable, Sendable {
     }
 
     private static func relative(_ path: String, to folder: String) -> String {
-        path == folder ? "." : String(decoding: path.utf8.dropFirst(folder.utf8.count + 1), as: UTF8.self)
+        path == folder ? "." : String(utf8: path.utf8.dropFirst(folder.utf8.count + 1))
     }
 }

@@ -68,7 +68,7 @@ struct TemplateConversion {
         }
         var (secrets, variables): ([String: JSONValue], [String: Secret]) = (top["secrets"]?.fields ?? [:], [:])
         var names: [String: JSONValue] = top[RouteMapping.key]?["secrets"]?.fields ?? [:]
-        for (key, entry) in secrets.sorted(by: { $0.key < $1.key }) {
+        for (key, entry) in secrets.sorted(on: \.key) {
             let variable: String? = entry["environment"]?.text
             if let stored: TemplateValues.StoredSecret = variable.flatMap({ values.secrets[$0] }) {
                 secrets[key] = ["external": true, "name": .text(stored.name)]
@@ -265,7 +265,7 @@ struct TemplateConversion {
             let name: Substring = text.prefix { $0 != "=" }
             labels[String(name)] = .text(String(text.dropFirst(name.count + 1)))
         }
-        for (name, value) in labels.sorted(by: { $0.key < $1.key })
+        for (name, value) in labels.sorted(on: \.key)
         where "\(name)\(value.text ?? "")".containsBytes(TemplateValues.markerStart) {
             notes.append("a label of service `\(service.name)` is left out, because it would show a secret")
             labels[name] = nil

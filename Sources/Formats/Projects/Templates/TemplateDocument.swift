@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import BaseText
 internal import Compose
+internal import Idioms
 internal import Model
 
 /// The Compose file of a template, before its variables are replaced.
@@ -17,7 +18,7 @@ struct TemplateDocument: Sendable {
             var all: [(key: String, text: String)] = environment.map { name, value in
                 ("environment", value ?? (name.utf8.allSatisfy(TemplateDocument.isNameByte) ? "${\(name)}" : ""))
             }
-            for (key, value) in keys.sorted(by: { $0.key < $1.key }) {
+            for (key, value) in keys.sorted(on: \.key) {
                 let parts: [JSONValue] = key == "volumes" ? value.entries.map { $0.without("content") } : [value]
                 all += parts.flatMap(\.texts).map { (key, $0) }
             }
@@ -69,7 +70,7 @@ struct TemplateDocument: Sendable {
         var words: Set<String> = []
         for text in texts {
             for word in text.utf8.split(whereSeparator: { !isNameByte($0) }) {
-                words.insert(String(decoding: word, as: UTF8.self))
+                words.insert(String(utf8: word))
             }
         }
         return words
@@ -93,8 +94,8 @@ struct TemplateDocument: Sendable {
                 continue
             }
             guard let text else { continue }
-            let name: String = String(decoding: text.utf8.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self)
-            let rest: String = String(decoding: text.utf8.dropFirst(name.utf8.count + 1), as: UTF8.self)
+            let name: String = String(utf8: text.utf8.prefix { $0 != UInt8(ascii: "=") })
+            let rest: String = String(utf8: text.utf8.dropFirst(name.utf8.count + 1))
             merged.append((name, name.utf8.count == text.utf8.count ? nil : rest))
         }
         return merged + own
@@ -128,7 +129,7 @@ extension JSONValue {
 
     /// All strings, at any depth.
     var texts: [String] {
-        text.map { [$0] } ?? (entries + fields.sorted { $0.key < $1.key }.map(\.value)).flatMap(\.texts)
+        text.map { [$0] } ?? (entries + fields.sorted(on: \.key).map(\.value)).flatMap(\.texts)
     }
 
     func without(_ key: String) -> JSONValue { self[key] == nil ? self : .object(fields.filter { $0.key != key }) }

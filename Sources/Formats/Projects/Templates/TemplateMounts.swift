@@ -95,7 +95,7 @@ struct TemplateMounts: Sendable {
             }
         }
         var uses: [JSONValue] = keys["configs"]?.entries ?? []
-        for (target, file) in files.sorted(by: { $0.key < $1.key }) {
+        for (target, file) in files.sorted(on: \.key) {
             let key: String = addConfig(file)
             var use: [String: JSONValue] = ["source": .text(key), "target": .text(target)]
             // Coolify makes every inline file executable.

@@ -97,7 +97,7 @@ package enum TemplateReader {
                     .first { !taken.contains($0) }
                 add(portainer.name) { try portainer.template(named: name ?? portainer.name) }
             }
-            for (name, entry) in json.fields.sorted(by: { $0.key < $1.key })
+            for (name, entry) in json.fields.sorted(on: \.key)
             where entry["compose"]?.text != nil && !taken.contains(name) {
                 add(name) { try coolify(name: name, entry) }
             }

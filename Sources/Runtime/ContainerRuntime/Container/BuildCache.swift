@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
+internal import Idioms
 internal import Model
 internal import Programs
 internal import Synchronization
@@ -56,7 +57,7 @@ public enum BuildCache {
         }
         guard isClaimed else { return false }
         // After the rename, a build that starts gets a new cache instead of a half-deleted one.
-        let parent = path.split(separator: "/", omittingEmptySubsequences: false).dropLast().joined(separator: "/")
+        let parent = path.parts(between: "/").dropLast().joined(separator: "/")
         let old = "\(parent)/\(String(UInt64.random(in: 0 ... .max), radix: 36))"
         let isMoved = stopBuilder(of: path) && rename(path, old) == 0
         uses.withLock { $0[path] = nil }
@@ -106,7 +107,7 @@ public enum BuildCache {
         // Anybody can set the label, but only callers who may control the node can add this capability.
         guard empty.name == directory, container.service.capabilitiesAdd.contains("CAP_SYS_ADMIN"),
             let key = container.service.labels[label], (1...64).contains(key.utf8.count),
-            key.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber) })
+            key.allSatisfy({ $0.isASCIIAlphanumeric() })
         else { return nil }
         let path = "\(root(in: dataDirectory))/\(name(key: key, namespace: container.app.namespace))"
         try create(path, in: dataDirectory)

@@ -2,6 +2,7 @@
 internal import CoreFoundation
 internal import FoundationEssentials
 internal import Glibc
+internal import Idioms
 
 /// What the control groups of this machine can limit.
 struct CgroupFacts: Hashable, Sendable {
@@ -23,7 +24,7 @@ struct CgroupFacts: Hashable, Sendable {
             return CgroupFacts(isUnified: false, missing: [], limitsSwap: false, isMounted: false)
         }
         if let controllers = HostFacts.text("\(root)/cgroup.controllers") {
-            let groups = (try? FileManager.default.contentsOfDirectory(atPath: root)) ?? []
+            let groups = directoryEntries(root)
             func isInGroup(_ file: String) -> Bool { groups.contains { access("\(root)/\($0)/\(file)", F_OK) == 0 } }
             var facts: CgroupFacts = unified(controllers: controllers, isInGroup: isInGroup)
             // The root has no weights, but it has the cost model that `io.weight` needs.

@@ -2,6 +2,7 @@
 internal import CoreFoundation
 internal import FoundationEssentials
 internal import Glibc
+internal import Idioms
 internal import Model
 
 /// Devices of this machine that a container is to have.
@@ -66,7 +67,7 @@ enum DeviceFiles {
         switch info.st_mode & S_IFMT {
         case S_IFDIR:
             // What cannot be read has nothing to give.
-            let names = (try? FileManager.default.contentsOfDirectory(atPath: source)) ?? []
+            let names = directoryEntries(source)
             for name in names.sorted() where !skipping.contains(name) {
                 var link = stat()
                 guard lstat("\(source)/\(name)", &link) == 0, link.st_mode & S_IFMT != S_IFLNK else { continue }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
 internal import Glibc
+internal import Idioms
 public import Model
 internal import Synchronization
 internal import Workers
@@ -51,7 +52,7 @@ final class DeviceInventory: Sendable {
     func unnamedCards() -> Reason? {
         var named: Set<String> = []
         for found in look() { named.formUnion(found.paths) }
-        let hidden = models().filter { !named.contains("/dev/nvidia\($0.key)") }.sorted { $0.key < $1.key }
+        let hidden = models().filter { !named.contains("/dev/nvidia\($0.key)") }.sorted(on: \.key)
         guard !hidden.isEmpty else { return nil }
         let names = hidden.map { $0.value }.joined(separator: ", ")
         return Reason(
@@ -148,9 +149,9 @@ final class DeviceInventory: Sendable {
     private func models() -> [Int: String] {
         let directory = "\(root)/proc/driver/nvidia/gpus"
         var models: [Int: String] = [:]
-        for card in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [] {
-            guard let data = FileManager.default.contents(atPath: "\(directory)/\(card)/information") else { continue }
-            let fields = String(decoding: data, as: UTF8.self).split(separator: "\n").map { line in
+        for card in directoryEntries(directory) {
+            guard let data = fileContents("\(directory)/\(card)/information") else { continue }
+            let fields = String(utf8: data).split(separator: "\n").map { line in
                 line.split(separator: ":", maxSplits: 1).map { $0.trimmed }
             }
             func field(_ name: String) -> String? { fields.first { $0.count == 2 && $0[0] == name }?[1] }
@@ -161,8 +162,8 @@ final class DeviceInventory: Sendable {
 
     /// The first line of a file; nil where there is none, or nothing in it.
     private func line(_ path: String) -> String? {
-        guard let data = FileManager.default.contents(atPath: path) else { return nil }
-        let line = String(decoding: data, as: UTF8.self).split(separator: "\n").first?.trimmed
+        guard let data = fileContents(path) else { return nil }
+        let line = String(utf8: data).split(separator: "\n").first?.trimmed
         return line?.isEmpty == false ? line : nil
     }
 }

@@ -3,6 +3,7 @@ internal import CLinux
 internal import CoreFoundation
 internal import Crypto
 internal import Glibc
+internal import Idioms
 internal import Model
 internal import Programs
 internal import Synchronization
@@ -51,7 +52,7 @@ struct FileDelivery: Sendable {
                 all[source] = delivery
             }
         }
-        return all.values.sorted { $0.directory < $1.directory }
+        return all.values.sorted(on: \.directory)
     }
 
     /// The files that are mounted alone. They must be written before their subpaths are mounted.
@@ -60,7 +61,7 @@ struct FileDelivery: Sendable {
         for (file, mount, source) in writableFiles(of: container) {
             all[source, default: FileDelivery(directory: source)].files[mount.subPath ?? ""] = file
         }
-        return all.values.sorted { $0.directory < $1.directory }
+        return all.values.sorted(on: \.directory)
     }
 
     /// Gives the files that are mounted alone to the container's user, who could not write to them otherwise.
@@ -118,7 +119,7 @@ struct FileDelivery: Sendable {
             record[path] = nil
         }
         var conflicts: [String] = []
-        for (path, file) in files.sorted(by: { $0.key < $1.key }) {
+        for (path, file) in files.sorted(on: \.key) {
             let mark = Mark(digest: Self.digest(file.content.bytes), isExecutable: file.spec.isExecutable)
             guard mark != before[path] else { continue }
             record[path] = mark
@@ -155,7 +156,7 @@ struct FileDelivery: Sendable {
         let bytes = count > 0 ? Array(value[..<count]) : content(recordFile, in: root) ?? []
         var record: [String: Mark] = [:]
         for entry in bytes.split(separator: 0, maxSplits: 100_000) {
-            let words = entry.split(separator: 32, maxSplits: 2).map { String(decoding: $0, as: UTF8.self) }
+            let words = entry.split(separator: 32, maxSplits: 2).map { String(utf8: $0) }
             guard words.count == 3, let digest = UInt64(words[0], radix: 36) else { continue }
             record[words[2]] = Mark(digest: digest, isExecutable: words[1] == "x")
         }
@@ -164,7 +165,7 @@ struct FileDelivery: Sendable {
 
     private static func store(_ record: [String: Mark], in root: Int32, owner: stat) throws(RuntimeError) {
         var bytes: [UInt8] = []
-        for (path, mark) in record.sorted(by: { $0.key < $1.key }) {
+        for (path, mark) in record.sorted(on: \.key) {
             bytes += "\(String(mark.digest, radix: 36)) \(mark.isExecutable ? "x" : "-") \(path)\0".utf8
         }
         if hm_set_attribute(root, ".", recordAttribute, bytes, bytes.count) == 0 {
@@ -202,7 +203,7 @@ struct FileDelivery: Sendable {
     }
 
     private static func parts(_ path: String) -> [String] {
-        path.utf8.split(separator: UInt8(ascii: "/")).map { String(decoding: $0, as: UTF8.self) }
+        path.utf8.split(separator: UInt8(ascii: "/")).map { String(utf8: $0) }
     }
 
     private static func openDirectory(_ parts: ArraySlice<String>, in root: Int32) -> Int32 {

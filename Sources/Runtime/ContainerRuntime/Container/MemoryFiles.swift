@@ -2,6 +2,7 @@
 internal import CoreFoundation
 internal import FoundationEssentials
 internal import Glibc
+internal import Idioms
 internal import Model
 internal import Programs
 internal import Synchronization
@@ -53,12 +54,12 @@ final class MemoryFiles: Sendable {
     /// No error when there is nothing.
     func remove(_ id: ContainerID) throws(RuntimeError) {
         let directory = directory(id)
-        for name in Self.names(directory) { unlink("\(directory)/\(name)") }
+        for name in directoryEntries(directory) { unlink("\(directory)/\(name)") }
         if rmdir(directory) != 0 && errno != ENOENT { throw TaskFiles.failure("remove", directory) }
     }
 
     /// Containers that have files here.
-    func all() -> [ContainerID] { Self.names(root).map { ContainerID($0) }.filter { $0.parts != nil }.sorted() }
+    func all() -> [ContainerID] { directoryEntries(root).map { ContainerID($0) }.filter { $0.parts != nil }.sorted() }
 
     private func mount() throws(RuntimeError) {
         try TaskFiles.makeDirectories(root)
@@ -84,9 +85,5 @@ final class MemoryFiles: Sendable {
         guard fchown(file, owner.user, owner.group) == 0, fchmod(file, mode) == 0 else {
             throw TaskFiles.failure("set the owner and permissions of", path)
         }
-    }
-
-    private static func names(_ directory: String) -> [String] {
-        (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
     }
 }

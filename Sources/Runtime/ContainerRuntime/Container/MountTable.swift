@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CoreFoundation
 internal import Glibc
+internal import Idioms
 
 /// The mounts of this process, from `/proc/self/mountinfo`.
 struct MountTable: Sendable {
@@ -16,7 +17,7 @@ struct MountTable: Sendable {
             free(real)
         }
         let escaped: String =
-            path.split(separator: " ", omittingEmptySubsequences: false).joined(separator: "\\040") + "/"
+            path.parts(between: " ").joined(separator: "\\040") + "/"
         var found: (point: String, isShared: Bool)?
         for line in text.split(separator: "\n") {
             let fields: [Substring] = line.split(separator: " ").prefix { $0 != "-" }

@@ -2,6 +2,7 @@
 internal import CoreFoundation
 internal import FoundationEssentials
 internal import Glibc
+internal import Idioms
 internal import Model
 internal import Programs
 internal import Synchronization
@@ -85,7 +86,7 @@ final class NFSMounts: Sendable {
 
     /// What a crash left in the middle of a start. Before any start.
     func removeOrphans() {
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: root)) ?? [] where name.hasPrefix(prefix) {
+        for name in directoryEntries(root) where name.hasPrefix(prefix) {
             Self.detach("\(root)/\(name)")
         }
     }
@@ -122,7 +123,7 @@ final class NFSMounts: Sendable {
         }
         guard status == 0 else {
             count(server, -1)
-            throw RuntimeError(.internal, "cannot start a thread: \(String(cString: strerror(status)))")
+            throw RuntimeError(.internal, "cannot start a thread: \(errorText(status))")
         }
         let timer = Task { [deadline] in
             try await Task.sleep(for: deadline)

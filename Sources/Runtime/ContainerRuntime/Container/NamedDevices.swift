@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
+internal import Idioms
 internal import Model
 internal import Yams
 
@@ -136,16 +137,16 @@ enum NamedDevices {
     }
 
     static func paths(in directory: String) -> [String] {
-        let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+        let names = directoryEntries(directory)
         return names.sorted().filter { $0.hasSuffix(".yaml") || $0.hasSuffix(".json") }.map { "\(directory)/\($0)" }
     }
 
     /// A file that cannot be read has nothing to give; the name that is missing says so.
     private static func files(in directory: String) -> [File] {
         paths(in: directory).compactMap { path in
-            guard let data = FileManager.default.contents(atPath: path), data.count <= fileBytesMax else { return nil }
+            guard let data = fileContents(path), data.count <= fileBytesMax else { return nil }
             // JSON is YAML, too.
-            return try? YAMLDecoder().decode(File.self, from: String(decoding: data, as: UTF8.self))
+            return try? YAMLDecoder().decode(File.self, from: String(utf8: data))
         }
     }
 
@@ -154,8 +155,8 @@ enum NamedDevices {
     private static func devices(
         _ node: File.Node, of name: String, for user: OCIDocument.User
     ) throws(RuntimeError) -> [DeviceFiles.Device] {
-        let source = node.hostPath.flatMap { $0.isEmpty ? nil : $0 } ?? node.path
-        let permissions = node.permissions.flatMap { $0.isEmpty ? nil : $0 } ?? "rwm"
+        let source = node.hostPath?.nilIfEmpty ?? node.path
+        let permissions = node.permissions?.nilIfEmpty ?? "rwm"
         var found: [DeviceFiles.Device] = []
         DeviceFiles.collect(source, as: node.path, permissions, into: &found)
         // A node that the specification describes completely needs no file on the host. Where there is one, its numbers are
@@ -184,7 +185,7 @@ enum NamedDevices {
     }
 
     private static func entry(for mount: File.Mount) -> OCIDocument.Mount {
-        let type = mount.type.flatMap { $0.isEmpty ? nil : $0 } ?? "bind"
+        let type = mount.type?.nilIfEmpty ?? "bind"
         var options = mount.options ?? (type == "bind" ? ["rbind", "rprivate", "ro"] : [])
         // runc recognises a bind mount by its options, not by its type.
         if type == "bind", !options.contains("bind"), !options.contains("rbind") { options.append("rbind") }

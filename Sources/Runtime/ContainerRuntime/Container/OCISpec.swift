@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 internal import FoundationEssentials
+internal import Idioms
 internal import Model
 
 /// Makes the OCI document of a container from its spec, its image and this machine. Pure.
@@ -80,7 +81,7 @@ struct OCISpec {
 
     private func preStopHooks() throws(RuntimeError) -> String? {
         guard let hooks = container.service.options?.preStopHooks else { return nil }
-        do { return String(decoding: try JSON.encodeExact(hooks), as: UTF8.self) } catch {
+        do { return String(utf8: try JSON.encodeExact(hooks)) } catch {
             throw RuntimeError(.internal, "cannot encode the pre_stop hooks: \(error)")
         }
     }
@@ -142,7 +143,7 @@ struct OCISpec {
         set("HOSTNAME=\(container.hostname)")
         if container.service.attach?.hasTerminal == true { set("TERM=xterm") }
         if container.service.identity != nil {
-            for (name, value) in ContainerIdentity.environment.sorted(by: { $0.key < $1.key }) {
+            for (name, value) in ContainerIdentity.environment.sorted(on: \.key) {
                 set("\(name)=\(value)")
             }
         }
@@ -152,8 +153,8 @@ struct OCISpec {
             names.removeAll { $0 == name }
         }
         edits.environment.forEach(set)
-        for (name, value) in container.service.environment.sorted(by: { $0.key < $1.key }) { set("\(name)=\(value)") }
-        for (name, fact) in (container.service.options?.facts ?? [:]).sorted(by: { $0.key < $1.key }) {
+        for (name, value) in container.service.environment.sorted(on: \.key) { set("\(name)=\(value)") }
+        for (name, fact) in (container.service.options?.facts ?? [:]).sorted(on: \.key) {
             switch fact {
             case .hostname: set("\(name)=\(container.hostname)")
             // With the node's own network, or none, it has no address.
@@ -168,7 +169,7 @@ struct OCISpec {
         }
         for file in container.files {
             guard let variable = file.spec.variable else { continue }
-            set("\(variable)=\(String(decoding: file.content.bytes, as: UTF8.self))")
+            set("\(variable)=\(String(utf8: file.content.bytes))")
         }
         if let wanted = container.service.options?.expand {
             let own = container.service.environment.filter { lines[$0.key] == "\($0.key)=\($0.value)" }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CoreFoundation
 internal import Glibc
+internal import Idioms
 internal import Model
 
 /// What a container begins with, looked at in its image before anything runs: runc sees that a program is there, but not that
@@ -45,7 +46,7 @@ struct ProgramCheck: Hashable, Sendable {
     private func scriptFault(_ script: String, _ head: [UInt8]) -> Reason? {
         // So much of it the kernel reads.
         guard let end = head.prefix(256).firstIndex(of: UInt8(ascii: "\n")) else { return nil }
-        let line = String(decoding: head[..<end], as: UTF8.self)
+        let line = String(utf8: head[..<end])
         if head[end - 1] == UInt8(ascii: "\r") {
             return Reason(
                 .commandNotExecutable, "\(script) has Windows line endings: its first line is `\(line.dropLast())\\r`",
@@ -101,7 +102,7 @@ struct ProgramCheck: Hashable, Sendable {
                 let length = field(entry + (isWide ? 32 : 16), 4), (2...4096).contains(length)
             else { continue }
             let name = withPath(program) { Self.read($0, at: offset, count: length) }.prefix { $0 != 0 }
-            let loader = String(decoding: name, as: UTF8.self)
+            let loader = String(utf8: name)
             guard loader.hasPrefix("/"), isMissing(loader) else { return nil }
             return Reason(
                 .commandNotFound, "\(program) needs `\(loader)`, which the image does not have",

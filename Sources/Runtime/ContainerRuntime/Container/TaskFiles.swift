@@ -2,6 +2,7 @@
 internal import CoreFoundation
 internal import FoundationEssentials
 internal import Glibc
+internal import Idioms
 internal import Model
 internal import Programs
 
@@ -62,21 +63,21 @@ struct TaskFiles: Sendable {
 
     /// As its service said when it was made.
     func logSize(of id: ContainerID) -> LogSize {
-        let data = FileManager.default.contents(atPath: "\(directory(id))/\(Self.logSizeName)")
-        return LogSize(data.flatMap { Int64(String(decoding: $0, as: UTF8.self)) })
+        let data = fileContents("\(directory(id))/\(Self.logSizeName)")
+        return LogSize(data.flatMap { Int64(String(utf8: $0)) })
     }
 
     private static let readiness = "readiness"
 
     /// For the daemon that comes after this one.
     func write(_ readiness: Readiness, of id: ContainerID) throws {
-        let text = String(decoding: try JSON.encodeExact(readiness), as: UTF8.self)
+        let text = String(utf8: try JSON.encodeExact(readiness))
         try Self.write(text, to: "\(directory(id))/\(Self.readiness)")
     }
 
     /// An old container without the file is ready once it runs.
     func readiness(of id: ContainerID) -> Readiness {
-        guard let data = FileManager.default.contents(atPath: "\(directory(id))/\(Self.readiness)"),
+        guard let data = fileContents("\(directory(id))/\(Self.readiness)"),
             let found = try? JSON.decodeExact(Readiness.self, from: data)
         else { return .running }
         return found
@@ -87,8 +88,8 @@ struct TaskFiles: Sendable {
     /// The index of the first post-start hook that has not finished; nil if all have.
     func nextHook(of id: ContainerID) -> Int? {
         let path: String = "\(directory(id))/\(Self.nextHookName)"
-        guard access(path, F_OK) == 0, let data = FileManager.default.contents(atPath: path) else { return nil }
-        return Int(String(decoding: data, as: UTF8.self)) ?? 0
+        guard access(path, F_OK) == 0, let data = fileContents(path) else { return nil }
+        return Int(String(utf8: data)) ?? 0
     }
 
     func setNextHook(_ index: Int?, of id: ContainerID) throws(RuntimeError) {
@@ -110,7 +111,7 @@ struct TaskFiles: Sendable {
             unlink("\(directory)/\(name)")
         }
         // Pipes; of checks and programs only those that a crash interrupted.
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+        for name in directoryEntries(directory)
         where name.hasPrefix("check-") || name.hasPrefix("exec-") || name.hasPrefix("console.")
             || name.hasPrefix("terminal.")
         {
@@ -118,7 +119,7 @@ struct TaskFiles: Sendable {
         }
         rmdir(mountPoint(id))
         SubPathMount.detachAll(in: directory)
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+        for name in directoryEntries(directory)
         where name.hasPrefix("mode-") {
             rmdir("\(directory)/\(name)")
         }
@@ -193,7 +194,7 @@ struct TaskFiles: Sendable {
 
     static func failure(_ doing: String, _ path: String) -> RuntimeError {
         let number = errno
-        let text = String(cString: strerror(number))
+        let text = errorText(number)
         let noSpace = number == ENOSPC || number == EDQUOT
         return RuntimeError(
             noSpace ? .noSpace : .internal, "cannot \(doing) `\(path)`: \(text)",

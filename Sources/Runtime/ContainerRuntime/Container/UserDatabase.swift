@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Idioms
 internal import Model
 internal import Programs
 
@@ -54,7 +55,7 @@ struct UserDatabase: Hashable, Sendable {
     /// A number needs no entry. Supplementary groups are those that list the user, unless a group was named.
     /// - Throws: `userNotFound` when a name is not in the image.
     func resolve(_ text: String) throws(RuntimeError) -> OCIDocument.User {
-        let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+        let parts = text.parts(between: ":", maxSplits: 1).map(String.init)
         let userText = parts[0]
         let groupText = parts.count > 1 && !parts[1].isEmpty ? parts[1] : nil
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
+internal import Idioms
 internal import Model
 
 extension ImageDetails {
@@ -47,10 +48,10 @@ extension ImageDetails {
         let history = (document.history ?? []).prefix(Self.stepsMax).map { step in
             Step(
                 createdAt: step.created.flatMap { Timestamp($0) }, createdBy: step.createdBy ?? "",
-                comment: step.comment.flatMap { $0.isEmpty ? nil : $0 },
+                comment: step.comment?.nilIfEmpty,
                 sizeBytes: step.emptyLayer == true ? 0 : layers.popFirst()?.size ?? 0)
         }
-        func given(_ text: String?) -> String? { text.flatMap { $0.isEmpty ? nil : $0 } }
+        func given(_ text: String?) -> String? { text?.nilIfEmpty }
         self.init(
             name: image.reference.description, digest: image.target.digest, configDigest: image.manifest.config.digest,
             platform: [document.os, document.architecture, given(document.variant)].compactMap { $0 }

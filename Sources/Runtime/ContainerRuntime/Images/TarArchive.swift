@@ -4,6 +4,7 @@ internal import BaseText
 internal import CUnpack
 internal import CoreFoundation
 internal import Glibc
+internal import Idioms
 internal import Model
 internal import Synchronization
 internal import Workers
@@ -47,7 +48,7 @@ final class TarArchive: Sendable {
         var descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
             throw Self.invalid(
-                "cannot be read: \(String(cString: strerror(errno)))", hint: "check the path and its permissions")
+                "cannot be read: \(errorText(errno))", hint: "check the path and its permissions")
         }
         do throws(ImageError) {
             if let format = try Self.format(descriptor) {
@@ -126,7 +127,7 @@ final class TarArchive: Sendable {
         unlink(name)
         var disk = statvfs()
         guard file >= 0, fstatvfs(file, &disk) == 0 else {
-            let why = String(cString: strerror(errno))
+            let why = errorText(errno)
             if file >= 0 { close(file) }
             throw invalid("cannot be decompressed: \(why)", hint: "decompress it first")
         }
@@ -181,8 +182,7 @@ final class TarArchive: Sendable {
                 let records = try read(descriptor, at: content, count: Int(size))
                 try parsing { () throws(TarFault) in try more.take(block, content: records) }
             } else {
-                let written = String(
-                    decoding: try parsing { () throws(TarFault) in try block.name(more) }, as: UTF8.self)
+                let written = String(utf8: try parsing { () throws(TarFault) in try block.name(more) })
                 let name = try normalise(written)
                 nameBytes += name.utf8.count + block.linkTarget(more).count
                 guard nameBytes <= nameBytesMax else {
@@ -215,7 +215,7 @@ final class TarArchive: Sendable {
 
     /// - Returns: no kind for what an image needs no content of, such as devices.
     private static func kind(of block: TarBlock, _ more: TarExtension, isDirectory: Bool) -> Kind? {
-        let target = String(decoding: block.linkTarget(more), as: UTF8.self)
+        let target = String(utf8: block.linkTarget(more))
         switch block.type {
         case UInt8(ascii: "1"): return .link(target: target, isHard: true)
         case UInt8(ascii: "2"): return .link(target: target, isHard: false)
@@ -275,7 +275,7 @@ final class TarArchive: Sendable {
             initialized = done
         }
         guard done == count else {
-            throw invalid(failure == 0 ? "is truncated" : "cannot be read: \(String(cString: strerror(failure)))")
+            throw invalid(failure == 0 ? "is truncated" : "cannot be read: \(errorText(failure))")
         }
         return bytes
     }

@@ -3,6 +3,7 @@ internal import BaseText
 internal import CLinux
 internal import CoreFoundation
 internal import Glibc
+internal import Idioms
 internal import Model
 internal import TaskInspection
 
@@ -70,7 +71,7 @@ struct ContainerView: Hashable, Sendable {
     }
 
     func text(_ path: String) -> String {
-        String(decoding: withPath(path) { ProgramCheck.read($0, at: 0, count: 256 << 10) }, as: UTF8.self)
+        String(utf8: withPath(path) { ProgramCheck.read($0, at: 0, count: 256 << 10) })
     }
 
     /// Nil for a read-only file system, which is often full by design.
@@ -104,7 +105,7 @@ struct ContainerView: Hashable, Sendable {
         var target = [CChar](repeating: 0, count: 4096)
         let count: Int = readlinkat(file, "", &target, target.count)
         guard count > 0 else { return .unknown }
-        return .link(String(decoding: target.prefix(count).map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self))
+        return .link(String(utf8: target.prefix(count).map { UInt8(truncatingIfNeeded: $0) }))
     }
 
     /// - Returns: an O_PATH descriptor, or a negative errno.
@@ -113,7 +114,7 @@ struct ContainerView: Hashable, Sendable {
         guard !unreadable.contains(mount) else { return -EACCES }
         let base: Int32 = open(sources[mount] ?? root, HM_O_PATH | O_CLOEXEC)
         guard base >= 0 else { return -EACCES }
-        let rest = String(decoding: path.utf8.dropFirst(mount.utf8.count), as: UTF8.self)
+        let rest = String(utf8: path.utf8.dropFirst(mount.utf8.count))
         if rest.isEmpty { return base }
         defer { close(base) }
         return hm_open_in_root(base, rest, HM_O_PATH | O_NOFOLLOW, 0)

@@ -2,6 +2,7 @@
 internal import ContainerdAPI
 internal import FoundationEssentials
 internal import GRPCCore
+internal import Idioms
 internal import Logging
 internal import Model
 internal import SwiftProtobuf
@@ -40,8 +41,8 @@ extension ContainerdRuntime {
             await runPreStopHooks(hooks, of: id, within: .milliseconds(limit))
         }
         guard let text = annotations[ContainerLabel.preStop] else { return limit }
-        let words = text.utf8.split(separator: 0, omittingEmptySubsequences: false).map {
-            String(decoding: $0, as: UTF8.self)
+        let words = text.utf8.parts(between: 0).map {
+            String(utf8: $0)
         }
         let begun = ContinuousClock.now
         if await attempt(words, in: id, timeoutMilliseconds: Int64(limit)).outcome != .passed {

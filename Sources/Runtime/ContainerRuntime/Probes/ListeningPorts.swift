@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
+internal import Idioms
 internal import Model
 
 /// Ports at which processes of a network namespace take connections or packets, as the kernel lists them. No program notices
@@ -144,7 +145,7 @@ extension Readiness {
 extension Listening.Port {
     /// `80/tcp`, `80`; nil for what is not a port or another protocol.
     init?(_ text: String) {
-        let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+        let parts = text.parts(between: "/")
         guard parts.count <= 2, let number = parts.first.flatMap({ UInt16($0) }), number > 0,
             let transport = parts.count == 2 ? PortProtocol(rawValue: parts[1].lowercased()) : .tcp
         else { return nil }

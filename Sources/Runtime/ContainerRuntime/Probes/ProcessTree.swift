@@ -2,6 +2,7 @@
 internal import CoreFoundation
 internal import FoundationEssentials
 internal import Glibc
+internal import Idioms
 
 /// Processes that run, each with its parent. Whoever ends a shell does not end the program it waits for.
 struct ProcessTree {
@@ -12,7 +13,7 @@ struct ProcessTree {
     /// Of this machine; what has ended and was not asked after does not count.
     init() {
         var parents: [pid_t: pid_t] = [:]
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? [] {
+        for name in directoryEntries("/proc") {
             // `7 (a name) S 1 …`; the name may have brackets of its own.
             guard let pid = pid_t(name), let text = HostFacts.text("/proc/\(name)/stat"),
                 let end = text.lastIndex(of: ")")

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 /// One challenge of a `WWW-Authenticate` header: `Bearer realm="https://auth.example/token",service="example"`.
 struct AuthChallenge: Hashable, Sendable {
@@ -46,7 +47,7 @@ struct AuthChallenge: Hashable, Sendable {
             let start = index
             let stops = Array(" \t,=\"".utf8)
             while index < bytes.count, !stops.contains(bytes[index]) { index += 1 }
-            return index > start ? String(decoding: bytes[start..<index], as: UTF8.self) : nil
+            return index > start ? String(utf8: bytes[start..<index]) : nil
         }
 
         mutating func value() -> String? {
@@ -57,7 +58,7 @@ struct AuthChallenge: Hashable, Sendable {
                 text.append(bytes[index])
                 index += 1
             }
-            return take(UInt8(ascii: "\"")) ? String(decoding: text, as: UTF8.self) : nil
+            return take(UInt8(ascii: "\"")) ? String(utf8: text) : nil
         }
     }
 }

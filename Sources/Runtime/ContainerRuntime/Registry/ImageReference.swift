@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 internal import Model
 
 /// Where an image is: registry, repository, tag and digest, by Docker's rules of what may be left out.
@@ -64,7 +65,7 @@ public struct ImageReference: Hashable, Sendable, CustomStringConvertible {
         if repository.contains(where: \.isUppercase) {
             throw invalid("`\(rest)` has upper-case letters", "use lower case: \(rest.lowercased())")
         }
-        let parts = repository.split(separator: "/", omittingEmptySubsequences: false)
+        let parts = repository.parts(between: "/")
         guard !rest.isEmpty, parts.allSatisfy(Self.isNamePart) else { throw invalid("`\(rest)` is not a valid name") }
         guard registry.utf8.count + repository.utf8.count < 255 else { throw invalid("the name is too long") }
         self.registry = registry

@@ -2,6 +2,7 @@
 internal import FoundationEssentials
 internal import Glibc
 internal import HTTPClient
+internal import Idioms
 internal import Model
 internal import Synchronization
 
@@ -136,12 +137,12 @@ final class RegistrySources: Sendable {
         guard settings.isChecked(host) else { return .unverified }
         var own = ""
         for file in [settings.authorities[host]].compactMap({ $0 }) + Self.authorities(in: "\(certificates)/\(host)") {
-            guard let data = FileManager.default.contents(atPath: file) else {
+            guard let data = fileContents(file) else {
                 throw ImageError(
                     .registryUnreachable, "cannot read `\(file)`, the CA certificate of registry \(host)",
                     hint: "check the file and its permissions; see --registry-ca of `hivemind daemon`")
             }
-            own += String(decoding: data, as: UTF8.self) + "\n"
+            own += String(utf8: data) + "\n"
         }
         return own.isEmpty ? .system : .authorities(own + Self.systemAuthorities())
     }
@@ -162,7 +163,7 @@ final class RegistrySources: Sendable {
             "/etc/ssl/cert.pem",
         ]
         for path in sources where !path.isEmpty {
-            if let data = FileManager.default.contents(atPath: path) { return String(decoding: data, as: UTF8.self) }
+            if let data = fileContents(path) { return String(utf8: data) }
         }
         return ""
     }

@@ -3,6 +3,7 @@ internal import Archive
 internal import CLinux
 internal import CoreFoundation
 internal import Glibc
+internal import Idioms
 internal import Model
 internal import Programs
 internal import Synchronization
@@ -47,7 +48,7 @@ struct ContainerFiles: Sendable {
             guard count > 0 else { break }
             all += buffer[..<count]
         }
-        return String(decoding: all, as: UTF8.self)
+        return String(utf8: all)
     }
 
     // MARK: - Copying
@@ -103,7 +104,7 @@ struct ContainerFiles: Sendable {
     }
 
     private static func missing(_ path: String, _ number: Int32) -> RuntimeError {
-        let text = String(cString: strerror(number))
+        let text = errorText(number)
         return RuntimeError(
             .mountSourceMissing,
             number == ENOENT ? "`\(path)` does not exist in the container" : "cannot access `\(path)`: \(text)",
@@ -136,7 +137,7 @@ struct ContainerFiles: Sendable {
         }
         guard status == 0 else {
             for descriptor in data + errors + [root] { close(descriptor) }
-            throw RuntimeError(.internal, "cannot start a thread to copy files: \(String(cString: strerror(status)))")
+            throw RuntimeError(.internal, "cannot start a thread to copy files: \(errorText(status))")
         }
         return PipeSession(
             PipeSession.Ends(input: data[1], output: data[1], errors: errors[1], isSocket: true),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
+internal import Idioms
 
 /// Devices made of other ones, looked up once each.
 struct StackedDevices {
@@ -8,7 +9,7 @@ struct StackedDevices {
     /// - Parameter device: `major:minor`.
     mutating func contains(_ device: Substring) -> Bool {
         if let answer = known[device] { return answer }
-        let below = (try? FileManager.default.contentsOfDirectory(atPath: "/sys/dev/block/\(device)/slaves")) ?? []
+        let below = directoryEntries("/sys/dev/block/\(device)/slaves")
         known[device] = !below.isEmpty
         return !below.isEmpty
     }

@@ -119,7 +119,7 @@ package struct AppDeploy: AsyncParsableCommand {
             throw CLIError.usage(
                 "invalid --domain: \(error.detail)", hint: error.hint ?? "use a domain such as shop.example.com")
         }
-        return texts.isEmpty ? nil : texts
+        return texts.nilIfEmpty
     }
 
     /// Does what `hivemind up` does with the same flags.

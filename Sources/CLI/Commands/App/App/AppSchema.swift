@@ -20,7 +20,7 @@ struct AppSchema: AsyncParsableCommand {
         let output = try global.result()
         let reply = try await global.client().send(SystemAPI.appSchema)
         try output.show(json: reply.body, names: ["app"]) { _ in
-            String(decoding: JSONText.pretty(reply.body), as: UTF8.self)
+            String(utf8: JSONText.pretty(reply.body))
         }
     }
 }

@@ -152,8 +152,7 @@ struct DataExport {
         }
         _ = try? await client.send(ImageAPI.delete, query: [("name", CopyTools.image)])
         for name in variables {
-            spec.environment[name] = String(
-                decoding: try LocalFiles.real.read("\(directory)/\(folder)/.variables/\(name)"), as: UTF8.self)
+            spec.environment[name] = String(utf8: try LocalFiles.real.read("\(directory)/\(folder)/.variables/\(name)"))
         }
         try? FileManager.default.removeItem(atPath: "\(directory)/\(folder)/.variables")
         let references = VariableReferences(
@@ -221,7 +220,7 @@ struct DataExport {
     /// Adds the settings of the image.
     private func add(_ config: JSONValue, to spec: inout ServiceSpec) {
         func words(_ path: String...) -> [String]? { config.member(path).array?.compactMap(\.text) }
-        func text(_ key: String) -> String? { config[key]?.text.flatMap { $0.isEmpty ? nil : $0 } }
+        func text(_ key: String) -> String? { config[key]?.text?.nilIfEmpty }
         let unset: [String] = spec.options?.unsetVariables ?? []
         spec.environment.merge((words("Env") ?? []).variables.filter { !unset.contains($0.key) }) { own, _ in own }
         if spec.entrypoint == nil {

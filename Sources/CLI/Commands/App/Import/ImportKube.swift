@@ -176,7 +176,7 @@ struct KubeReader: Sendable {
     private func documents(_ source: InputSource) throws -> [Value] {
         let bytes = try terminal.readFile(source)
         do throws(ComposeError) { return try PlainDocuments.read(bytes, file: source.name) } catch {
-            let isTemplate = String(decoding: bytes, as: UTF8.self).contains("{{")
+            let isTemplate = String(utf8: bytes).contains("{{")
             let isLarge = error.faults.contains { $0.code == .tooLarge }
             throw CLIError.faults(
                 error,

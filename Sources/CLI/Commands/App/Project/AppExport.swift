@@ -119,6 +119,6 @@ struct AppExport: AsyncParsableCommand {
             route.namespace == app.namespace && route.spec.app == app.name && route.declared != true
                 && !declared.contains { $0.address == route.address }
         }.map { ProjectRoute(address: $0.address, spec: $0.spec) }
-        return (declared + manual).sorted { $0.address < $1.address }
+        return (declared + manual).sorted(on: \.address)
     }
 }

@@ -29,7 +29,7 @@ extension ProjectPlan {
         for path in directories {
             do { try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true) } catch {
                 throw CLIError(
-                    .general, "cannot create the bind mount source `\(path)`: \(String(cString: strerror(errno)))")
+                    .general, "cannot create the bind mount source `\(path)`: \(errorText(errno))")
             }
         }
     }

@@ -139,6 +139,6 @@ struct SourceSet: AsyncParsableCommand {
             }
             changes.append(KeptProject.Variable(name: name, value: Secret(value)))
         }
-        return changes.isEmpty ? nil : changes
+        return changes.nilIfEmpty
     }
 }

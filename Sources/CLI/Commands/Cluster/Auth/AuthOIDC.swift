@@ -112,7 +112,7 @@ struct AuthOIDCSet: AsyncParsableCommand {
         provider.ca = try source.authorities(output.terminal)
         provider.allowHttp = source.allowHttp ? true : nil
         let scopes: [String] = scope.flatMap { $0.split { $0 == "," || $0 == " " } }.map { String($0) }
-        provider.scopes = scopes.isEmpty ? nil : scopes
+        provider.scopes = scopes.nilIfEmpty
         (provider.usernameClaim, provider.groupsClaim, provider.ttl) = (usernameClaim, groupsClaim, ttl)
         let answer: Answer<OIDCProvider> = try await global.client().call(OIDCAPI.put, body: provider)
         try AuthOIDCShow.show(answer, output)
@@ -143,7 +143,7 @@ struct AuthOIDCSet: AsyncParsableCommand {
                 hint: "write GROUP=ROLE or GROUP=ROLE:NAMESPACE, such as shop-team=operator:shop")
         }
         let parts: [Substring] = text[sign...].dropFirst()
-            .split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+            .parts(between: ":", maxSplits: 1)
         return GroupMapping(
             group: String(text[..<sign]), role: try IssuerOptions.role(parts[0]),
             namespace: parts.count == 2 ? String(parts[1]) : nil)

@@ -44,7 +44,7 @@ struct AuthTokenCreate: AsyncParsableCommand {
         let output = try global.result()
         if let ttl { _ = try DurationParser.milliseconds(ttl, flag: "--ttl") }
         let client = Terminal.client(transport: global.client().transport, namespace: nil)
-        let words = without.map { $0.split(separator: ",", omittingEmptySubsequences: false).map(String.init) }
+        let words = without.map { $0.parts(between: ",").map(String.init) }
         var request = APITokenRequest(name: name, role: role, namespace: namespace, ttl: ttl, without: words)
         request.rotate = rotate
         let made = try await client.call(TokenAPI.create, body: request)

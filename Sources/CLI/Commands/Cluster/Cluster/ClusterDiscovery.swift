@@ -99,7 +99,7 @@ struct ClusterDiscoveryStatus: AsyncParsableCommand {
             answer, names: nodes.map(\.name), as: Table(["NODE", "MDNS", "ZONE", "REGION", "METADATA"], rows))
         for node in nodes {
             var notes: [String] = [node.mdnsError, node.metadataError].compactMap { $0 }
-            for (key, value) in node.reported.sorted(by: { $0.key < $1.key }) where node.labels[key] != value {
+            for (key, value) in node.reported.sorted(on: \.key) where node.labels[key] != value {
                 notes.append("the label `\(key)` was set by hand; the metadata service reports `\(value)`")
             }
             if !node.isCurrent { notes = ["it has not applied the current settings yet"] }

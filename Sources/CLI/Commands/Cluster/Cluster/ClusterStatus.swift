@@ -49,7 +49,7 @@ struct ClusterStatus: AsyncParsableCommand {
         if let downAfter = cluster.downAfter { block.add("down after", "\(downAfter) without a response") }
         if let level = cluster.featureLevel { block.add("feature level", level) }
         if let versions = cluster.versions {
-            let text = versions.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }.joined(separator: ", ")
+            let text = versions.sorted(on: \.key).map { "\($0.key) \($0.value)" }.joined(separator: ", ")
             block.add("versions", text, .busy)
         }
         if let port = cluster.overlayPort, port != OverlayEnd.standardPort { block.add("overlay port", port) }

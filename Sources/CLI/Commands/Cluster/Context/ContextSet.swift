@@ -55,7 +55,7 @@ struct ContextSet: AsyncParsableCommand {
         }
         try file.update { saved in
             context = try saved.required(name)
-            if let namespace { context.namespace = namespace.isEmpty ? nil : namespace }
+            if let namespace { context.namespace = namespace.nilIfEmpty }
             if let token { (context.token, context.nextToken) = (token, nil) }
             saved[name] = context
             list = saved

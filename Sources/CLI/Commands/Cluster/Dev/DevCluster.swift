@@ -42,7 +42,7 @@ struct DevCluster: Codable {
         }
         // With `p20` after it, a link's name has at most 15 bytes.
         guard (1...11).contains(prefix.utf8.count),
-            prefix.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") })
+            prefix.allSatisfy({ $0.isASCIIAlphanumeric(or: "-") })
         else {
             throw .usage(
                 "invalid --prefix `\(prefix)`: expected 1 to 11 letters, digits and dashes",
@@ -63,7 +63,7 @@ struct DevCluster: Codable {
 
     /// Nil when there is none in that directory.
     static func read(_ directory: String) throws(CLIError) -> DevCluster? {
-        guard let data = FileManager.default.contents(atPath: "\(directory)/\(fileName)") else { return nil }
+        guard let data = fileContents("\(directory)/\(fileName)") else { return nil }
         do { return try JSON.decode(DevCluster.self, from: data) } catch {
             throw CLIError(.general, "cannot read `\(directory)/\(fileName)`: \(error)")
         }
@@ -97,8 +97,8 @@ struct DevCluster: Codable {
 
     /// The end of a node's log, for errors.
     func lastWords(of node: Node) -> String {
-        guard let data = FileManager.default.contents(atPath: "\(directory)/\(node.name).log") else { return "" }
-        return String(decoding: data.suffix(2_000), as: UTF8.self).split(separator: "\n").suffix(5).joined(
+        guard let data = fileContents("\(directory)/\(node.name).log") else { return "" }
+        return String(utf8: data.suffix(2_000)).split(separator: "\n").suffix(5).joined(
             separator: "\n")
     }
 

@@ -89,7 +89,7 @@ struct FleetConnect: AsyncParsableCommand {
     private func labels() throws(CLIError) -> [String: String] {
         var labels: [String: String] = [:]
         for text in label {
-            let parts: [Substring] = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            let parts: [Substring] = text.parts(between: "=", maxSplits: 1)
             guard parts.count == 2, !parts[0].isEmpty else {
                 throw .usage("invalid --label \(Validation.shown(text))", hint: "write KEY=VALUE")
             }

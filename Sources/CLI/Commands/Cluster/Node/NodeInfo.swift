@@ -58,7 +58,7 @@ package struct NodeInfo: AsyncParsableCommand {
         block.add("memory", "\(memory.0) of \(memory.1) reserved")
         for device in node.devices ?? [] { block.add("device", device.text, device.gone == true ? .bad : .plain) }
         block.add("tasks", node.allocated.tasks)
-        for (name, value) in node.labels.sorted(by: { $0.key < $1.key }) { block.add("label", "\(name)=\(value)") }
+        for (name, value) in node.labels.sorted(on: \.key) { block.add("label", "\(name)=\(value)") }
         for taint in node.taints ?? [] { block.add("taint", taint) }
         block.add("raft index", node.appliedIndex)
         block.add("version", node.version)

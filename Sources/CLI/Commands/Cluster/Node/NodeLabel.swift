@@ -33,7 +33,7 @@ struct NodeLabel: AsyncParsableCommand {
             }
         }
         let view = try await global.client().call(NodeAPI.patch, name, body: NodePatch(labels: wanted))
-        let shown = view.value.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+        let shown = view.value.labels.sorted(on: \.key).map { "\($0.key)=\($0.value)" }
         try output.report(
             view, name: view.value.name,
             "node `\(view.value.name)`: \(shown.isEmpty ? "no labels" : shown.joined(separator: " "))")

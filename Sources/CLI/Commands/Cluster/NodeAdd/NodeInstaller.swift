@@ -61,7 +61,7 @@ struct NodeInstaller: Sendable {
     private func upload(_ file: InstallSource.File) async throws {
         func unreadable() -> CLIError {
             CLIError(
-                .general, "cannot read `\(file.local)`: \(String(cString: strerror(errno)))", hint: "check the file")
+                .general, "cannot read `\(file.local)`: \(errorText(errno))", hint: "check the file")
         }
         let descriptor: Int32 = open(file.local, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw unreadable() }

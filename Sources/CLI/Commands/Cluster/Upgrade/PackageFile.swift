@@ -91,8 +91,8 @@ struct PackageFile: Sendable {
         let own: Substring = path.split(separator: "/").last ?? ""
         var found: [Checksum] = []
         for list in ["\(own).sha256", "SHA256SUMS"] {
-            guard let data = FileManager.default.contents(atPath: path.dropLast(own.count) + list) else { continue }
-            let lines: [Substring] = String(decoding: data, as: UTF8.self).split(whereSeparator: \.isNewline)
+            guard let data = fileContents(path.dropLast(own.count) + list) else { continue }
+            let lines: [Substring] = String(utf8: data).split(whereSeparator: \.isNewline)
             let named: [Substring] = lines.filter { line in [" ", "*", "/"].contains { line.hasSuffix("\($0)\(own)") } }
             // The package's own file counts whatever name it has inside.
             for line in named.isEmpty && list != "SHA256SUMS" ? [lines.first ?? ""] : named {
@@ -127,7 +127,7 @@ struct PackageFile: Sendable {
     private func unreadable(_ number: Int32) -> CLIError {
         CLIError(
             number == ENOENT ? .notFound : .general,
-            "cannot read the package `\(path.printable)`: \(String(cString: strerror(number)))",
+            "cannot read the package `\(path.printable)`: \(errorText(number))",
             hint: "pass a .deb or .tar.gz file of `make package`")
     }
 
@@ -136,7 +136,7 @@ struct PackageFile: Sendable {
     private static func download(_ url: String, into directory: String) async throws -> String {
         let path: String = "\(directory)/hivemind-package-\(UInt64.random(in: 0...UInt64.max))"
         func unwritable() -> CLIError {
-            CLIError(.general, "cannot write `\(path)`: \(String(cString: strerror(errno)))", hint: "set TMPDIR")
+            CLIError(.general, "cannot write `\(path)`: \(errorText(errno))", hint: "set TMPDIR")
         }
         let file: Int32 = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard file >= 0 else { throw unwritable() }

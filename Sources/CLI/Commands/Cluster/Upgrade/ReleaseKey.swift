@@ -17,7 +17,7 @@ struct ReleaseKey: Sendable {
             let path: String = try terminal.localCopy(of: name)
             guard access(path, R_OK) == 0 else {
                 throw CLIError(
-                    .notFound, "cannot read the key `\(path.printable)`: \(String(cString: strerror(errno)))",
+                    .notFound, "cannot read the key `\(path.printable)`: \(errorText(errno))",
                     hint: "pass the publisher's release-key.gpg")
             }
             return ReleaseKey(path: path, isRequired: given != nil)

@@ -29,7 +29,7 @@ struct SignedRelease: Sendable {
         try Data(sums).write(to: URL(filePath: sumsFile.path))
         try Data(signature).write(to: URL(filePath: signatureFile.path))
         try key.verify(sumsFile.path, signature: signatureFile.path)
-        list = ReleaseList(String(decoding: sums, as: UTF8.self))
+        list = ReleaseList(String(utf8: sums))
     }
 
     /// The folder that an argument of `cluster upgrade` names; nil if it names a package.
@@ -69,11 +69,11 @@ struct SignedRelease: Sendable {
         }
         guard PackageFile.isURL(folder) else {
             let file: Int32 = open(folder + name, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
-            guard file >= 0 else { throw failure(String(cString: strerror(errno))) }
+            guard file >= 0 else { throw failure(errorText(errno)) }
             defer { close(file) }
             var bytes = [UInt8](repeating: 0, count: listBytesMax)
             let count: Int = pread(file, &bytes, bytes.count, 0)
-            guard count >= 0 else { throw failure(String(cString: strerror(errno))) }
+            guard count >= 0 else { throw failure(errorText(errno)) }
             guard count < listBytesMax else { throw failure("it is larger than 1 MiB") }
             return Array(bytes[..<count])
         }

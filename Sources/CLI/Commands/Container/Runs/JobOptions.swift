@@ -43,7 +43,7 @@ struct JobOptions: ParsableArguments {
                 hint: "to retry a failed job, use --retries 3")
         }
         guard let from else { return try flags.spec(name: name, command: command, terminal: terminal) }
-        let names: [String] = from.split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
+        let names: [String] = from.parts(between: "/").map { String($0) }
         guard names.count <= 2, !names.contains("") else {
             throw CLIError.usage("invalid --from `\(from)`", hint: "use APP or APP/SERVICE")
         }
@@ -58,7 +58,7 @@ struct JobOptions: ParsableArguments {
     func spec(_ service: ServiceSpec, after: [String] = []) throws -> JobSpec {
         var spec = JobSpec(
             service: service, parallel: parallel, retries: retries, priority: priority,
-            after: after.isEmpty ? nil : after, borrow: borrow ? true : nil, progressFile: progressFile)
+            after: after.nilIfEmpty, borrow: borrow ? true : nil, progressFile: progressFile)
         if let retryPause {
             spec.retryPauseMilliseconds = try DurationParser.milliseconds(retryPause, flag: "--retry-pause")
         }

@@ -34,7 +34,7 @@ package struct PortForwardCommand: AsyncParsableCommand {
         var remote: UInt16
 
         init(_ text: String) throws(CLIError) {
-            let parts = text.split(separator: ":", omittingEmptySubsequences: false)
+            let parts = text.parts(between: ":")
             let fault = CLIError.usage(
                 "invalid port mapping `\(text)`", hint: "use a value such as 8080:80, or 80 for the same local port")
             guard (1...2).contains(parts.count), let remote = parts.last.flatMap({ UInt16($0) }), remote > 0 else {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Compose
 internal import FoundationEssentials
+internal import Idioms
 
 /// The values that a chart generates at random: those that differ between two renderings of the same input.
 package struct HelmRandomValues: Sendable {
@@ -82,7 +83,7 @@ package struct HelmRandomValues: Sendable {
         for (new, old) in replacements.sorted(by: { $0.new.utf8.count > $1.new.utf8.count }) {
             bytes.replace(Array(new.utf8), with: Array(old.utf8))
         }
-        return String(decoding: bytes, as: UTF8.self)
+        return String(utf8: bytes)
     }
 
     private mutating func keep(_ entry: Entry) {
@@ -91,7 +92,7 @@ package struct HelmRandomValues: Sendable {
                 entry.plain(entry.new), twin: entry.plain(entry.twin), old: entry.old, known: words)
         else { return conflicts.append(entry.key) }
         let pairs: [(new: String, old: String)] = merge.kept.map {
-            (String(decoding: $0.key, as: UTF8.self), String(decoding: $0.value, as: UTF8.self))
+            (String(utf8: $0.key), String(utf8: $0.value))
         }
         let usable: [(new: String, old: String)] = pairs.filter { Self.isReplaceable($0.new, $0.old) }
         let isWhole: Bool = entry.isBase64 ? Self.isReplaceable(entry.new, "") : usable.count == pairs.count
@@ -109,7 +110,7 @@ package struct HelmRandomValues: Sendable {
     /// Only such a text means the same in every YAML style.
     private static func isReplaceable(_ new: String, _ old: String) -> Bool {
         new.utf8.count >= lengthMin
-            && (new + old).allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "+/=-_".contains($0)) }
+            && (new + old).allSatisfy { $0.isASCIIAlphanumeric(or: "+/=-_") }
     }
 
     /// By kind, namespace and name.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Compose
+internal import Idioms
 
 /// Reads what Helm has rendered.
 package enum HelmYAML {
@@ -7,7 +8,7 @@ package enum HelmYAML {
 
     /// Charts sometimes render a key twice. As in Helm, the last one counts.
     package static func read(_ manifest: String) throws(ComposeError) -> [Value] {
-        var lines: [Substring] = manifest.utf8.split(separator: 10, omittingEmptySubsequences: false).map(
+        var lines: [Substring] = manifest.utf8.parts(between: 10).map(
             Substring.init)
         var removed: Int = 0
         while true {

@@ -33,7 +33,7 @@ package struct Checkup: Codable, Sendable {
         let risks: Set<String> = ["no_backup", "recovery_code_unconfirmed", "too_few_voters"]
         func optional(_ codes: Set<String>) -> [Item]? {
             let items: [Item] = report.findings.filter { codes.contains($0.code) }.map(Self.item)
-            return items.isEmpty ? nil : items
+            return items.nilIfEmpty
         }
         findings = report.findings.filter { $0.severity > .note && !risks.contains($0.code) }
         items = findings.map(Self.item)

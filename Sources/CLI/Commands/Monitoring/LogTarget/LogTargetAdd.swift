@@ -74,7 +74,7 @@ struct LogTargetAdd: AsyncParsableCommand {
             headers: try headersFile.map {
                 try lines("headers", from: $0, output.terminal, isMultiline: true).map { Secret($0) }
             },
-            apps: apps.isEmpty ? nil : apps, namespaces: namespaces.isEmpty ? nil : namespaces,
+            apps: apps.nilIfEmpty, namespaces: namespaces.nilIfEmpty,
             traces: traces ? true : nil)
         request.audit = audit ? true : nil
         let target = try await global.client().call(LogTargetAPI.put, name, body: request)

@@ -221,7 +221,7 @@ package struct RouteAdd: AsyncParsableCommand {
 
     private static func add(_ texts: [String], to headers: inout [String: String]?, flag: String) throws(CLIError) {
         for text in texts {
-            let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+            let parts = text.parts(between: ":", maxSplits: 1)
             guard parts.count == 2 else {
                 throw .usage(
                     "invalid \(flag) `\(text)`: expected NAME: VALUE", hint: "use a header such as 'X-Team: shop'")

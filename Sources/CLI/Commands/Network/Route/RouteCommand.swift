@@ -41,7 +41,7 @@ package struct RouteArgument: ParsableArguments {
 
     /// A name alone is for whatever the header says.
     private static func header(_ text: String) -> (name: String, pattern: String) {
-        let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+        let parts = text.parts(between: ":", maxSplits: 1)
         return (String(parts[0]), parts.count == 2 ? String(parts[1]) : "")
     }
 

@@ -49,10 +49,10 @@ struct RouteList: WatchableVerb {
             ]
         }
         try output.show(routes, name: \.address.description, as: table)
-        let faults = Set(items.compactMap(\.reason)).sorted { $0.message < $1.message }.prefix(3)
+        let faults = Set(items.compactMap(\.reason)).sorted(on: \.message).prefix(3)
         // Most routes lack the same step.
         let steps = Dictionary(grouping: items.compactMap { $0.certificateWarning ?? $0.certificateReason }, by: \.hint)
-        for reason in faults + steps.values.compactMap(\.first).sorted(by: { $0.message < $1.message }).prefix(3) {
+        for reason in faults + steps.values.compactMap(\.first).sorted(on: \.message).prefix(3) {
             output.note("note: \(reason.message)")
             if let hint = reason.hint { output.note("hint: \(hint)") }
         }

@@ -26,7 +26,7 @@ struct SecurityCertsRenew: AsyncParsableCommand {
         let end = try waiting.end(on: output.terminal)
         var view = try await client.call(
             SecurityAPI.renewCertificates,
-            body: CertificateRenewRequest(nodes: nodes.isEmpty ? nil : nodes))
+            body: CertificateRenewRequest(nodes: nodes.nilIfEmpty))
         let asked = Set(view.value.items.filter { $0.isRenewing == true }.map(\.node))
         while !waiting.noWait {
             let left = view.value.items.filter { $0.isRenewing == true && asked.contains($0.node) }

@@ -92,10 +92,10 @@ struct RepositoryOptions: ParsableArguments {
                     : "run `hivemind secret set NAME <~/.aws/credentials`, then add --credentials NAME")
         }
         let authority: String? = try caFile.map { path in
-            guard let data = FileManager.default.contents(atPath: path) else {
+            guard let data = fileContents(path) else {
                 throw CLIError.usage("cannot read `\(path)`", hint: "check the path of --ca-file")
             }
-            return String(decoding: data, as: UTF8.self)
+            return String(utf8: data)
         }
         return DatabaseRepository(
             url: url, bucket: BucketAccess(credentials: credentials, endpoint: endpoint, region: region),

@@ -52,7 +52,7 @@ struct DatabaseImport: AsyncParsableCommand {
 
     private static func unreadable(_ file: String, _ number: Int32) -> CLIError {
         CLIError(
-            .general, "cannot read `\(file)`: \(String(cString: strerror(number)))",
+            .general, "cannot read `\(file)`: \(errorText(number))",
             hint: "check the path and its permissions")
     }
 }

@@ -48,7 +48,7 @@ struct FileSystemOptions: ParsableArguments {
     private static func read(_ file: String, into archive: FileSystemArchive) throws(CLIError) {
         let descriptor = open(file, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
-            throw CLIError(.general, "cannot open `\(file)`: \(String(cString: strerror(errno)))")
+            throw CLIError(.general, "cannot open `\(file)`: \(errorText(errno))")
         }
         defer { close(descriptor) }
         var chunk = [UInt8](repeating: 0, count: 1 << 20)
@@ -56,7 +56,7 @@ struct FileSystemOptions: ParsableArguments {
             let count = Glibc.read(descriptor, &chunk, chunk.count)
             if count < 0, errno == EINTR { continue }
             guard count >= 0 else {
-                throw CLIError(.general, "cannot read `\(file)`: \(String(cString: strerror(errno)))")
+                throw CLIError(.general, "cannot read `\(file)`: \(errorText(errno))")
             }
             if count == 0 { return }
             try archive.take(Array(chunk.prefix(count)))

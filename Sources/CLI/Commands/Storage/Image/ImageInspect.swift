@@ -50,7 +50,7 @@ struct ImageInspect: AsyncParsableCommand {
         add("ports", image.ports.joined(separator: ", "))
         add("volumes", image.volumes.joined(separator: ", "))
         for variable in image.environment { add("env", variable) }
-        for (name, value) in image.labels.sorted(by: { $0.key < $1.key }) { add("label", "\(name)=\(value)") }
+        for (name, value) in image.labels.sorted(on: \.key) { add("label", "\(name)=\(value)") }
         return block
     }
 }

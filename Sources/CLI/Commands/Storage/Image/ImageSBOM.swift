@@ -37,6 +37,6 @@ struct ImageSBOM: AsyncParsableCommand {
         let reply: APIReply = try await LoginHandover(client: client, terminal: output.terminal).retrying {
             try await client.send(ScanAPI.sbom, body: request, timeout: .seconds(1_830))
         }
-        try output.show(json: reply.body, names: [image]) { _ in String(decoding: reply.body, as: UTF8.self) }
+        try output.show(json: reply.body, names: [image]) { _ in String(utf8: reply.body) }
     }
 }

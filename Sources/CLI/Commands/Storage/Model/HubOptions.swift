@@ -31,6 +31,6 @@ struct FileOptions: ParsableArguments {
 
     @Option("Exclude files that match this pattern. Repeatable.", valueName: "glob") var exclude: [String] = []
 
-    var included: [String]? { include.isEmpty ? nil : include }
-    var excluded: [String]? { exclude.isEmpty ? nil : exclude }
+    var included: [String]? { include.nilIfEmpty }
+    var excluded: [String]? { exclude.nilIfEmpty }
 }

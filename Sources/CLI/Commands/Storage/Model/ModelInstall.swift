@@ -55,7 +55,7 @@ struct ModelInstall: AsyncParsableCommand {
         let (client, output) = try global.connect(scope)
         let request = InstallWeightsRequest(
             model: model, revision: revision, include: files.included, exclude: files.excluded, name: name,
-            nodes: node.isEmpty ? nil : node, endpoint: try hub.address(output.terminal),
+            nodes: node.nilIfEmpty, endpoint: try hub.address(output.terminal),
             token: hub.token(output.terminal))
         let view: Answer<WeightsView> =
             preemptActive

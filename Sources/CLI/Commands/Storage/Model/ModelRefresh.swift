@@ -25,7 +25,7 @@ struct ModelRefresh: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         var request = HubRefreshRequest(
-            models: models.isEmpty ? nil : models, endpoint: try hub.address(output.terminal),
+            models: models.nilIfEmpty, endpoint: try hub.address(output.terminal),
             token: hub.token(output.terminal))
         request.top = top ? true : nil
         let found = try await global.client()

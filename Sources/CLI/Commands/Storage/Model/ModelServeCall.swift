@@ -126,7 +126,7 @@ struct ModelServeAnswer: Sendable {
     init(isSafe: Bool) { self.isSafe = isSafe }
 
     mutating func take(_ line: [UInt8]) throws -> String {
-        var text = String(decoding: line, as: UTF8.self)
+        var text = String(utf8: line)
         if text.hasPrefix("data:") { text = String(text.dropFirst(5).drop { $0 == " " }) }
         // Comments, names of events, and the end.
         guard text.hasPrefix("{") else { return "" }
@@ -140,7 +140,7 @@ struct ModelServeAnswer: Sendable {
         let piece = (chunk.choices ?? []).compactMap { $0.delta?.content ?? $0.message?.content }.joined()
         if let last = piece.last { isLineOpen = last != "\n" }
         guard isSafe else { return piece }
-        return piece.split(separator: "\n", omittingEmptySubsequences: false).map { String($0).printable }
+        return piece.parts(between: "\n").map { String($0).printable }
             .joined(separator: "\n")
     }
 
@@ -160,7 +160,7 @@ struct ModelServeAnswer: Sendable {
 
     /// Whether the runtime says that it does not talk. Each has its own words for that, or lacks the path.
     private static func isMute(_ body: [UInt8], status: Int) -> Bool {
-        let text: String = String(decoding: body, as: UTF8.self).lowercased()
+        let text: String = String(utf8: body).lowercased()
         // These are the node's: no runtime was asked.
         guard !text.contains("model_not_found"), !text.contains("model_not_ready") else { return false }
         if status == 404 || status == 405 || status == 501 { return true }

@@ -38,7 +38,7 @@ struct ModelServeInit: AsyncParsableCommand {
         let output: Output = try global.result(scope)
         var text: String = try await template()
         if let id {
-            guard id.contains(where: { $0.isASCII && ($0.isLetter || $0.isNumber) }) else {
+            guard id.contains(where: { $0.isASCIIAlphanumeric() }) else {
                 throw CLIError.usage("invalid --id `\(id.printable)`", hint: "use letters, digits and dashes")
             }
             text = text.split(separator: "\n").map { line in
@@ -149,7 +149,7 @@ struct ModelServeInit: AsyncParsableCommand {
     private static func yaml(_ text: String) -> String {
         let isPlain =
             text.first?.isLetter == true
-            && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_./{}".contains($0)) }
+            && text.allSatisfy { $0.isASCIIAlphanumeric(or: "-_./{}") }
         return isPlain ? text : "'\(text.replacingBytes("'", with: "''"))'"
     }
 }

@@ -211,7 +211,7 @@ struct RegularBackup: ParsableArguments {
                     + "`\(newest.path.printable)`")
         }
         let byData: [DataID?: [VolumeBackupFile]] = Dictionary(grouping: view.files, by: \.dataId)
-        let ids: [DataID] = byData.keys.compactMap { $0 }.sorted { $0.raw < $1.raw }
+        let ids: [DataID] = byData.keys.compactMap { $0 }.sorted(on: \.raw)
         let volume: VolumeView? = try await ids.isEmpty ? nil : VolumeName.view(name, client)?.value
         // These backups may be all that is left of a lost volume.
         for id in ids where id != volume?.dataId && volume?.lost == nil {

@@ -101,7 +101,7 @@ package struct DeployReview: Sendable {
 
     /// For a shell.
     private static func quoted(_ word: String) -> String {
-        let isPlain = word.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_./:=,@%+".contains($0)) }
+        let isPlain = word.allSatisfy { $0.isASCIIAlphanumeric(or: "-_./:=,@%+") }
         if isPlain, !word.isEmpty { return word }
         return word.singleQuoted
     }

@@ -194,9 +194,9 @@ package struct RemovalOptions: ParsableArguments {
 extension PortSpec {
     /// `8080`, `53/udp` or `8080:80`; a single number is a host port if there is such a one.
     fileprivate func isMeant(by text: String, among ports: [PortSpec]) -> Bool {
-        let halves = text.split(separator: "/", omittingEmptySubsequences: false)
+        let halves = text.parts(between: "/")
         if halves.count == 2, halves[1].lowercased() != `protocol`.rawValue { return false }
-        let numbers = halves[0].split(separator: ":", omittingEmptySubsequences: false).map { UInt16($0) }
+        let numbers = halves[0].parts(between: ":").map { UInt16($0) }
         switch numbers.count {
         case 1 where halves.count <= 2 && numbers[0] != nil:
             return ports.contains { $0.hostPort == numbers[0] }

@@ -103,7 +103,7 @@ package struct ServiceChange: Sendable {
         if let devices = given.resources.reservedDevices {
             let kept = (spec.resources.reservedDevices ?? []).filter { old in !devices.contains { $0.kind == old.kind }
             }
-            spec.resources.reservedDevices = (kept + devices).sorted { $0.kind < $1.kind }
+            spec.resources.reservedDevices = (kept + devices).sorted(on: \.kind)
         }
 
         spec.environment.merge(given.environment) { $1 }

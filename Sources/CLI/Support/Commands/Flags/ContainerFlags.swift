@@ -185,7 +185,7 @@ package struct ContainerFlags: ParsableArguments {
             throw .usage(
                 "the same kind of device is reserved twice", hint: "specify each kind once: \(kinds.sorted()[0])")
         }
-        return all.isEmpty ? nil : all.sorted { $0.kind < $1.kind }
+        return all.isEmpty ? nil : all.sorted(on: \.kind)
     }
 
     package func dependencies() throws(CLIError) -> [ServiceDependency]? {
@@ -200,7 +200,7 @@ package struct ContainerFlags: ParsableArguments {
             }
             all.append(ServiceDependency(service: service, condition: condition))
         }
-        return all.isEmpty ? nil : all
+        return all.nilIfEmpty
     }
 
     private static func pair(

@@ -100,9 +100,9 @@ package final class LaptopFiles: Sendable {
     func localBuild(_ given: ImageBuild, _ terminal: Terminal) throws -> ImageBuild {
         var build: ImageBuild = given
         func text(_ path: String) throws -> String? {
-            guard path != "-" else { return String(decoding: try terminal.readFile(.standardInput), as: UTF8.self) }
+            guard path != "-" else { return String(utf8: try terminal.readFile(.standardInput)) }
             return try entry(at: terminal.absolutePath(path)).map { _ in
-                String(decoding: try read(terminal.absolutePath(path)), as: UTF8.self)
+                String(utf8: try read(terminal.absolutePath(path)))
             }
         }
         func copy(_ context: String, ignoring rules: String?) throws -> String {

@@ -110,7 +110,7 @@ package struct LoginHandover: LoginOffer {
 
     /// The first one that Docker would use here.
     private func find(_ registry: String) -> Found? {
-        for (name, content) in pullSecrets.sorted(by: { $0.key < $1.key }) {
+        for (name, content) in pullSecrets.sorted(on: \.key) {
             for case .login(let login) in (try? DockerConfig(content.bytes))?.sources(of: registry) ?? [] {
                 return Found(login: login, file: "Secret `\(name)`")
             }

@@ -21,7 +21,7 @@ package enum DaemonProgram {
         let path = try path()
         let number = OwnProgram.replace(with: [path] + arguments)
         throw CLIError(
-            number == EACCES ? .permission : .general, "cannot run `\(path)`: \(String(cString: strerror(number)))",
+            number == EACCES ? .permission : .general, "cannot run `\(path)`: \(errorText(number))",
             hint: "check the file's permissions, or reinstall the hivemind package")
     }
 }

@@ -43,6 +43,6 @@ package enum HostCommand {
     }
 
     private static func fault(_ what: String, _ code: Int32) -> CLIError {
-        CLIError(.general, "\(what): \(String(cString: strerror(code)))")
+        CLIError(.general, "\(what): \(errorText(code))")
     }
 }

@@ -8,7 +8,7 @@ enum StandardOutput {
     static func write(_ bytes: [UInt8]) throws {
         guard writeAll(bytes, to: STDOUT_FILENO) else {
             throw CLIError(
-                .general, "cannot write to standard output: \(String(cString: strerror(errno)))",
+                .general, "cannot write to standard output: \(errorText(errno))",
                 hint: "the output is incomplete")
         }
     }

@@ -198,7 +198,7 @@ package enum AppText {
     private static func addSpec(_ spec: ServiceSpec, to block: inout Block) {
         block.add("entrypoint", spec.entrypoint?.joined(separator: " "))
         block.add("command", spec.command?.joined(separator: " "))
-        for (name, value) in spec.environment.sorted(by: { $0.key < $1.key }) { block.add("env", "\(name)=\(value)") }
+        for (name, value) in spec.environment.sorted(on: \.key) { block.add("env", "\(name)=\(value)") }
         for other in spec.otherContainers {
             block.add("container", "\(other.spec.name) (\(other.role.rawValue)): \(other.spec.image)")
         }
@@ -231,6 +231,6 @@ package enum AppText {
         block.add("identity", spec.identity?.rawValue)
         block.add("docker socket", spec.options?.dockerSocket.map { "\($0.target) (\($0.access.rawValue))" })
         block.add("health", spec.health.map { Format.health($0) })
-        for (name, value) in spec.labels.sorted(by: { $0.key < $1.key }) { block.add("label", "\(name)=\(value)") }
+        for (name, value) in spec.labels.sorted(on: \.key) { block.add("label", "\(name)=\(value)") }
     }
 }

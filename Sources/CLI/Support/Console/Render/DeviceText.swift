@@ -16,7 +16,7 @@ extension NodeView {
     /// How many of each kind tasks have, of how many there are: `1/2 nvidia.com/gpu`.
     package var deviceCounts: String {
         let kinds = Dictionary(grouping: (devices ?? []).filter { $0.gone != true }, by: \.kind)
-        return kinds.sorted { $0.key < $1.key }.map { kind, devices in
+        return kinds.sorted(on: \.key).map { kind, devices in
             "\(devices.count { $0.task != nil })/\(devices.count) \(kind)"
         }.joined(separator: ", ")
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Idioms
 
 /// Where something is in JSON, in the words of kubectl. Pure.
 ///
@@ -126,7 +127,7 @@ struct FieldPath: Hashable, Sendable {
 
     /// `0:2`, `1:`, `-2:`, `::2`
     private static func slice(_ inside: Substring) -> Step? {
-        let parts = inside.split(separator: ":", omittingEmptySubsequences: false)
+        let parts = inside.parts(between: ":")
         guard (2...3).contains(parts.count) else { return nil }
         var numbers: [Int?] = []
         for part in parts {

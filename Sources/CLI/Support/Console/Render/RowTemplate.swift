@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Idioms
 package import Model
 
 /// `--format '{{.Names}}: {{.Status}}'`, as docker has it: a line for each thing of an answer. Pure.
@@ -81,7 +82,7 @@ package struct RowTemplate: Hashable, Sendable {
                 cells[cells.count - 1].append(part)
                 continue
             }
-            for (index, piece) in text.split(separator: "\t", omittingEmptySubsequences: false).enumerated() {
+            for (index, piece) in text.parts(between: "\t").enumerated() {
                 if index > 0 { cells.append([]) }
                 if !piece.isEmpty { cells[cells.count - 1].append(.text(String(piece))) }
             }

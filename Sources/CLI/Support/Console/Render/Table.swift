@@ -203,7 +203,7 @@ package struct Block: Renderable, Sendable {
             text += "\n\(Paint.strong.applied(to: title, style.usesColor))\n"
             var inner = style
             inner.width = style.width.map { $0 - 2 }
-            let lines = table.rendered(inner).split(separator: "\n", omittingEmptySubsequences: false).dropLast()
+            let lines = table.rendered(inner).parts(between: "\n").dropLast()
             text += lines.map { "  \($0)\n" }.joined()
         }
         return text

@@ -157,7 +157,7 @@ package final class DeclarationController: Controller {
         memory.nextPlanAt = begun + min(.seconds(5), (ContinuousClock.now - begun) * 20)
         let names = Set(status.items.flatMap { [$0.view.app, $0.view.id.key.name].compactMap(\.self) })
         let hasNewNames = watched.withLock { watched in
-            defer { watched[namespace] = names.isEmpty ? nil : names }
+            defer { watched[namespace] = names.nilIfEmpty }
             return !names.isSubset(of: watched[namespace] ?? [])
         }
         try startSteps(of: status.items, besides: busy)

@@ -110,7 +110,7 @@ final class BaseImageMirror: Sendable {
             let problem = backend.problem(for: error) as? Problem
             let text = [problem?.detail ?? failureText(error), problem?.hint].compactMap(\.self).joined(separator: "; ")
             let printable = text.utf8.prefix(1_000).map { $0 < 32 ? 32 : $0 }
-            return try await reply("424 \(String(decoding: printable, as: UTF8.self))")
+            return try await reply("424 \(String(utf8: printable))")
         }
         let type = request.isBlob ? "application/octet-stream" : blob.mediaType.filter { !$0.isNewline }
         try await reply(

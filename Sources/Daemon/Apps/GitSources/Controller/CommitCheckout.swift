@@ -46,7 +46,7 @@ struct CommitCheckout: Sendable {
     /// The child that reads the project owns the directory, and must not change the settings of a clone that is kept.
     func moveClones(to shelf: String) throws {
         for name in clones where rename("\(directory)/\(name)", "\(shelf)/\(name)") != 0 {
-            throw SourceFailure("cannot move the clone: \(String(cString: strerror(errno)))")
+            throw SourceFailure("cannot move the clone: \(errorText(errno))")
         }
     }
 

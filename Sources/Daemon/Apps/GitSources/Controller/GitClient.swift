@@ -102,7 +102,7 @@ struct GitClient: Sendable {
                 "secret `\(name)` must be one line with a token or USER:PASSWORD",
                 hint: "a private key needs an ssh URL")
         }
-        let parts: [Substring] = secret.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+        let parts: [Substring] = secret.parts(between: ":", maxSplits: 1)
         secrets = [Secret(String(parts[parts.count - 1]))]
         environment["GIT_USER"] = parts.count == 2 ? String(parts[0]) : "x-access-token"
         environment["GIT_PASSWORD"] = secrets[0].text
@@ -116,16 +116,16 @@ struct GitClient: Sendable {
 
     /// The file may also contain a private key, which is left out.
     private static func certificates(at path: String) -> String? {
-        guard let data: Data = FileManager.default.contents(atPath: path) else { return nil }
+        guard let data: Data = fileContents(path) else { return nil }
         var isKey: Bool = false
-        return String(decoding: data, as: UTF8.self).splitBytes(at: "\n").filter { line in
+        return String(utf8: data).splitBytes(at: "\n").filter { line in
             if line.hasBytePrefix("-----BEGIN") { isKey = line.containsBytes("KEY") }
             return !isKey
         }.joined(separator: "\n") + "\n"
     }
 
     /// The host key that ssh has accepted.
-    var knownHosts: String? { Workspace.read("\(directory)/known_hosts").map { String(decoding: $0, as: UTF8.self) } }
+    var knownHosts: String? { Workspace.read("\(directory)/known_hosts").map { String(utf8: $0) } }
 
     /// Lists the branches that a source needs. Git skips the others, so their number costs the daemon nothing.
     func branches(of source: Source) async throws -> Branches {
@@ -172,7 +172,7 @@ struct GitClient: Sendable {
 
     /// Downloads the newest commit of a branch. If the directory has a clone, git fetches only the objects that it lacks.
     func fetch(_ branch: String) async throws -> (commit: String, subject: String) {
-        let isCloned: Bool = FileManager.default.fileExists(atPath: "\(directory)/clone")
+        let isCloned: Bool = pathExists("\(directory)/clone")
         let command: [String] =
             isCloned
             ? ["fetch", "--no-recurse-submodules"]
@@ -205,7 +205,7 @@ struct GitClient: Sendable {
         guard sums.count == 3, sums[0] <= ProjectJob.filesMax - used.files, sums[1] <= ProjectJob.bytesMax - used.bytes
         else { throw Self.tooLarge }
         used = (used.files + sums[0], used.bytes + sums[1])
-        if FileManager.default.fileExists(atPath: path) {
+        if pathExists(path) {
             try await prepareUpdate(of: path, to: commit)
         } else {
             try FileManager.default.createDirectory(
@@ -270,7 +270,7 @@ struct GitClient: Sendable {
     /// A note if the branch no longer contains the commit that was deployed before.
     func forcePushNote(from old: String, to new: String, branch: String) async throws -> String? {
         if try await git(["cat-file", "commit", new]).text.contains("\nparent \(old)\n") { return nil }
-        if FileManager.default.fileExists(atPath: "\(directory)/clone/shallow") {
+        if pathExists("\(directory)/clone/shallow") {
             try await git(
                 [
                     "fetch", "--quiet", "--keep", "--no-tags", "--depth=\(Self.historyDepth)", "origin",
@@ -330,7 +330,7 @@ struct GitClient: Sendable {
         ]) { $1 }
         let outcome: RunOutcome = try await Runner.git.run(identified, for: namespace)
         // Foreign text: git's messages for a redirect and for rejected credentials. A public repository needs none.
-        let log: String = String(decoding: outcome.log, as: UTF8.self)
+        let log: String = String(utf8: outcome.log)
         let signs: [String] = ["returned error: 30", "returned error: 40", "Authentication failed"]
         guard outcome.status != 0, signs.contains(where: { log.containsBytes($0) }) else { return outcome }
         return try await Runner.git.run(job, for: namespace)

@@ -54,6 +54,6 @@ struct PreviewRemoval: Sendable {
         paths += try view.volumes(namespace: namespace).filter { !$0.deleting }.map { "volumes/\($0.key.name)" }
         paths += try view.secrets(namespace: namespace).map { "secrets/\($0.name)" }
         paths += try view.configs(namespace: namespace).map { "configs/\($0.name)" }
-        return paths.isEmpty ? nil : paths
+        return paths.nilIfEmpty
     }
 }

@@ -99,7 +99,7 @@ struct SourceStore: Sendable {
 
     /// Without the line break that ends a file.
     func text(ofSecret name: String, of source: Source) async throws -> Secret {
-        var text = String(decoding: try await secret(name, of: source).bytes, as: UTF8.self)
+        var text = String(utf8: try await secret(name, of: source).bytes)
         while text.last?.isNewline == true { text.removeLast() }
         return Secret(text)
     }
@@ -112,7 +112,7 @@ struct SourceStore: Sendable {
 }
 
 func exactJSON(_ value: some Encodable) throws -> String {
-    String(decoding: try JSON.encodeExact(value), as: UTF8.self)
+    String(utf8: try JSON.encodeExact(value))
 }
 
 extension SourceFailure {

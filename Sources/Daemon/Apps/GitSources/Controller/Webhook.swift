@@ -91,7 +91,7 @@ struct Webhook: Codable, Sendable {
         guard !secret.isEmpty else { return false }
         if let token, ConstantTime.isEqual(Array(token.text.utf8), secret) { return true }
         if let signedPrefix, let standardSignatures {
-            let text: String = String(decoding: secret, as: UTF8.self)
+            let text: String = String(utf8: secret)
             let key: Data? = text.hasPrefix("whsec_") ? Data(base64Encoded: String(text.dropFirst(6))) : Data(secret)
             guard let key, !key.isEmpty else { return false }
             let signed = Data(Array(signedPrefix.utf8) + body.bytes)

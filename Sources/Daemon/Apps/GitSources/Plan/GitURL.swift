@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 package import Model
 
 /// The address of a repository. Git and ssh cannot mistake it for an option, another scheme or a helper program.
@@ -32,7 +33,7 @@ package struct GitURL: Hashable, Sendable {
         let rest: Substring = text.dropFirst(named.map { $0.rawValue.count + 3 } ?? 0)
         let authority: Substring = rest.prefix { $0 != (named == nil ? ":" : "/") }
         let path: Substring = rest.dropFirst(authority.count + 1)
-        let parts: [Substring] = authority.split(separator: "@", omittingEmptySubsequences: false)
+        let parts: [Substring] = authority.parts(between: "@")
         let scheme: Scheme = named ?? .ssh
         guard parts.count == 1 || scheme == .ssh && !parts[0].contains(":") else {
             let set: FixAction = FixAction(.secretSet, ["NAME"], needsInput: true)

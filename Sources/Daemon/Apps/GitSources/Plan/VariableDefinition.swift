@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
+internal import Idioms
 
 /// One `NAME=value` of a `.env` file, kept as it is written. Only the Compose reader expands it, when a commit is deployed.
 struct VariableDefinition: Equatable, Sendable {
@@ -13,7 +14,7 @@ struct VariableDefinition: Equatable, Sendable {
     /// The names that follow a dollar sign in the value.
     var references: Set<String> {
         guard written.unicodeScalars.first != "'" else { return [] }
-        let tails = written.unicodeScalars.split(separator: "$", omittingEmptySubsequences: false).dropFirst()
+        let tails = written.unicodeScalars.parts(between: "$").dropFirst()
         return Set(tails.map { String($0.drop { $0 == "{" }.prefix(while: Self.isWordPart)) })
     }
 

@@ -3,6 +3,7 @@ package import APIModel
 internal import Backend
 internal import FoundationEssentials
 internal import HTTPAPI
+internal import Idioms
 package import Model
 internal import Orchestrator
 internal import Secrets
@@ -80,7 +81,7 @@ extension Deployer {
             json = try JSON.encodeExact(project)
             guard json.count <= KeptProject.bytesMax else { return SealedProject(sealed: nil) }
         }
-        var text: String = String(decoding: json, as: UTF8.self)
+        var text: String = String(utf8: json)
         if let caller: Caller = try RequestContext.required()?.caller, caller.isRestricted {
             text = "\(caller.limits.text)\n\(text)"
         }
@@ -122,7 +123,7 @@ extension Deployer {
             let newest = try await backend.state.read { try $0.config(key)?.data }
             // `SecretBytes` compares in optimized code.
             return newest.map { SecretBytes(Array($0.utf8)) } == data
-                ? nil : String(decoding: data.bytes, as: UTF8.self)
+                ? nil : String(utf8: data.bytes)
         }
         let (newest, current) = try await backend.state.read { view in
             let version = try view.services(of: app).compactMap { $0.removed ? nil : $0.spec.version(of: file) }.max()

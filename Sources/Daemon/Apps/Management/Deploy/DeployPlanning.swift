@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 internal import Backend
+internal import Idioms
 package import Model
 internal import Orchestrator
 internal import Store
@@ -33,7 +34,7 @@ extension Deployer {
             id: facts.id, name: app.name, namespace: app.namespace, version: outlook.version,
             services: try PlannedServices(outlook).views(
                 try await forecast(outlook.picture), images, built: built),
-            warnings: deploy.warnings.isEmpty ? nil : deploy.warnings)
+            warnings: deploy.warnings.nilIfEmpty)
         if deploy.command.files != nil { view.acceptsFiles = true }
         if !outlook.changedFiles.isEmpty { view.changedFiles = outlook.changedFiles.map(\.description) }
         let release: [ServiceSpec] = outlook.picture.services.filter { !$0.removed }.map(\.deployed)
@@ -69,7 +70,7 @@ extension Deployer {
     {
         var losses: [DeployLoss] = DeployLoss.between(present, release)
         let edited: ReplacedSecrets = try await backend.state.read { try $0.replacedSecrets(of: key, kind: .config) }
-        for (file, version) in edited.versions.sorted(by: { $0.key < $1.key }) {
+        for (file, version) in edited.versions.sorted(on: \.key) {
             guard let owner: ServiceSpec = present.first(where: { $0.version(of: file) == version }),
                 release.contains(where: { $0.version(of: file) ?? version != version })
             else { continue }

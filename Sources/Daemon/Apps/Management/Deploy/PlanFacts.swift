@@ -2,6 +2,7 @@
 internal import APIModel
 internal import Crypto
 internal import FoundationEssentials
+internal import Idioms
 internal import Model
 internal import Store
 
@@ -58,7 +59,7 @@ struct PlanFacts: Hashable, Sendable {
     /// - Throws: `badRequest` for what is no id, `preconditionFailed` with what has changed since.
     func check(_ id: String, of app: ObjectKey) throws(Problem) {
         guard id != self.id else { return }
-        let given = id.split(separator: "-", omittingEmptySubsequences: false).map(String.init)
+        let given = id.parts(between: "-").map(String.init)
         let isWhole = given.dropFirst().allSatisfy { $0.utf8.count == 8 && Hexadecimal.bytes($0) != nil }
         guard given.count == parts.count + 1, isWhole, let planned = UInt64(given[0]) else {
             throw Problem(
@@ -96,7 +97,7 @@ struct PlanPlaces: Hashable, Encodable, Sendable {
 
     init(_ nodes: [NodeRow], volumes: [String: String]) {
         // One that is silent for a moment is still there.
-        self.nodes = nodes.sorted { $0.id < $1.id }.map { node in
+        self.nodes = nodes.sorted(on: \.id).map { node in
             Node(
                 id: node.id.raw, takesTasks: node.availability == .active && node.liveness != .down,
                 labels: node.labels, taints: node.taints)

@@ -51,7 +51,7 @@ extension Deployer {
                         index: try view.meta().appliedIndex, version: try view.app(key)?.version,
                         services: try view.services(of: key).filter { !$0.removed }.map(\.spec),
                         places: PlanPlaces(
-                            try view.nodes(), volumes: Dictionary(mine, uniquingKeysWith: { first, _ in first }))
+                            try view.nodes(), volumes: Dictionary(keepingFirst: mine))
                     )
                 } after: { view in
                     try AppPicture(view, key)
@@ -89,7 +89,7 @@ extension Deployer {
             let scheduler = Scheduler(try ClusterPicture(view, nodes: nodes), now: now)
             let forecast = try DeployForecast(picture, scheduler) { try view.addresses(in: $0.subnet) }
             return (
-                forecast.services, Dictionary(nodes.map { ($0.id, $0.name) }, uniquingKeysWith: { first, _ in first })
+                forecast.services, Dictionary(keepingFirst: nodes.map { ($0.id, $0.name) })
             )
         }
     }

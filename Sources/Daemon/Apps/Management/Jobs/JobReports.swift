@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 package import Backend
+internal import Idioms
 package import Logs
 package import Model
 internal import ModelWeights
@@ -77,7 +78,7 @@ package struct JobReports: Sendable {
         guard found.startedAt != nil else { return results }
         var last: [Int: JobResults.Copy] = [:]
         let tasks = try await backend.state.read { try $0.tasks(app: id) }
-        for task in tasks.sorted(by: { $0.sequence < $1.sequence }) {
+        for task in tasks.sorted(on: \.sequence) {
             let copy = task.replica ?? 1
             last[copy] = JobResults.Copy(
                 copy: copy, task: task.id.raw, exitCode: task.status.exitCode)
@@ -105,7 +106,7 @@ package struct JobReports: Sendable {
         guard !news.isEmpty else { return installing }
         return try await backend.state.read { view in
             var jobs = installing
-            for (key, progress) in news.sorted(by: { $0.key < $1.key }) {
+            for (key, progress) in news.sorted(on: \.key) {
                 // It may have ended since.
                 guard let row = try view.job(key), row.state == .running else { continue }
                 jobs.append(try Self.view(row, view, saying: progress))

@@ -23,11 +23,11 @@ struct RouteValidation: Sendable {
         let certificates = WebCertificates(seal: backend.seal)
         func text(_ name: String) async throws -> String {
             if let data = files.first(where: { $0.key == FileKey(.secret, name) })?.data {
-                return String(decoding: data.bytes, as: UTF8.self)
+                return String(utf8: data.bytes)
             }
             let view = try await SecretStore(backend).secret(ObjectKey(namespace: namespace, name: name))
             let key = ObjectKey(namespace: namespace, name: name)
-            return String(decoding: try await certificates.open(.secret(key, view.version)).bytes, as: UTF8.self)
+            return String(utf8: try await certificates.open(.secret(key, view.version)).bytes)
         }
         if let name = spec.certificate {
             let content = try await text(name)

@@ -71,7 +71,7 @@ package final class WebRoutes: Sendable {
         }
         let warnings: [String] = RouteWarnings.all(
             of: [DeclaredRoute(address: address.description, spec: route.spec)], among: others)
-        route.warnings = warnings.isEmpty ? nil : warnings
+        route.warnings = warnings.nilIfEmpty
         return route
     }
 

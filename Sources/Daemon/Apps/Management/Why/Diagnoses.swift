@@ -141,7 +141,7 @@ package struct Diagnoses: Sendable {
                 }
             }
         }
-        var unchecked: [String] = gaps.sorted { $0.key < $1.key }.map { why, names in
+        var unchecked: [String] = gaps.sorted(on: \.key).map { why, names in
             let listed: String = names.sorted().prefix(8).map { "`\($0)`" }.joined(separator: ", ")
             return "node \(listed)\(names.count > 8 ? " and \(names.count - 8) more" : "") (\(why))"
         }

@@ -31,7 +31,7 @@ enum ObservationCall: NodeCall {
         var lines: [TaskLogLine] = []
         for try await batch in batches {
             for line in batch.lines {
-                let start = String(decoding: line.text.utf8.prefix(lineBytesMax), as: UTF8.self)
+                let start = String(utf8: line.text.utf8.prefix(lineBytesMax))
                 let text = filter.hide(in: start, isCut: line.text.utf8.count > lineBytesMax)
                 lines.append(TaskLogLine(at: line.at, stream: line.stream, text: text))
             }

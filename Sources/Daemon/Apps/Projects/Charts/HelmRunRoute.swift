@@ -35,7 +35,7 @@ package enum HelmRunRoute {
             let outcome = try await ScratchDirectories.forRequests(in: relay.dataDirectory).withDirectory { directory in
                 try await run(arguments, body, in: directory, relay)
             }
-            let text = String(decoding: outcome.log, as: UTF8.self)
+            let text = String(utf8: outcome.log)
             guard outcome.status == 0 else { throw Problem(codes[outcome.status] ?? .conflict, text) }
             return try .json(Output(output: text))
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import BaseText
+internal import Idioms
 package import Model
 package import ResourceAPI
 package import Store
@@ -47,7 +48,7 @@ struct ResourceChangeKey: RecordKey {
 
 extension ResourceChangeKey {
     init?(recordName: String) {
-        let parts = recordName.split(separator: "/", maxSplits: 3, omittingEmptySubsequences: false)
+        let parts = recordName.parts(between: "/", maxSplits: 3)
         guard parts.count == 4, let resource = ResourceKey(recordName: parts.prefix(3).joined(separator: "/")) else {
             return nil
         }
@@ -69,7 +70,7 @@ package struct ResourceKey: RecordKey {
     }
 
     package init?(recordName: String) {
-        let parts = recordName.split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false).map(String.init)
+        let parts = recordName.parts(between: "/", maxSplits: 2).map(String.init)
         guard parts.count == 3 else { return nil }
         self.init(definition: parts[0], namespace: parts[1].isEmpty ? nil : parts[1], name: parts[2])
     }

@@ -20,7 +20,7 @@ extension Tasks {
                 return picture
             }
             let moves = Rebalance.plan(apps, Scheduler(try ClusterPicture(state, nodes: nodes), now: now))
-            return (moves, Dictionary(nodes.map { ($0.id, $0.name) }, uniquingKeysWith: { first, _ in first }))
+            return (moves, Dictionary(keepingFirst: nodes.map { ($0.id, $0.name) }))
         }
         if begins, !moves.isEmpty {
             try await backend.write(.moveTasks(MoveTasks(tasks: moves.map(\.task), moving: true)))

@@ -37,7 +37,7 @@ package struct GrantReports: Sendable {
                     name: "\(kind)/\(key.name)", message: reason.message, advice: reason.advice)
                 if alerts[alert.id] == nil { alerts[alert.id] = alert }
             }
-            return alerts.values.sorted { $0.id < $1.id }
+            return alerts.values.sorted(on: \.id)
         }
     }
 

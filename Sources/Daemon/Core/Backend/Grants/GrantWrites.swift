@@ -115,7 +115,7 @@ extension Grants {
             if let first = earlier.first { try keep(chosen, for: item, listedAs: first.work, context, in: view) }
             found[key] = chosen
         }
-        return try found.sorted { $0.key.recordName < $1.key.recordName }.map { try StoredGrant.records.put($0, $1) }
+        return try found.sorted(on: \.key.recordName).map { try StoredGrant.records.put($0, $1) }
     }
 
     /// A backup pauses while its volume is in a service that the backup's author could not deploy.

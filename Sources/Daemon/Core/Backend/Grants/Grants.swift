@@ -33,7 +33,7 @@ package final class Grants: Sendable {
     package func grant(of caller: Caller, in view: StateView) throws -> StoredGrant {
         var grant = caller.grant ?? StoredGrant(kind: caller.kind.rawValue, name: caller.label, role: caller.role)
         (grant.role, grant.namespace) = (caller.role, caller.namespace)
-        grant.without = caller.without.isEmpty ? nil : caller.without
+        grant.without = caller.without.nilIfEmpty
         guard caller.grant == nil else { return grant }
         // A session ends within hours, so its grant follows the provider or trust rule instead.
         grant.login = caller.session?.source

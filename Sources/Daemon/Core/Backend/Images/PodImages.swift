@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import Idioms
 package import Model
 
 /// The images of the containers of a pod besides the main one.
@@ -26,7 +27,7 @@ extension ImageChoice {
             spec.imageOwner = others[index].imageOwner
             return spec
         }
-        let policies = Dictionary(asked.map { ($0.name, pull ?? .always) }, uniquingKeysWith: { first, _ in first })
+        let policies = Dictionary(keepingFirst: asked.map { ($0.name, pull ?? .always) })
         let chosen = try await chooseImages(of: AppSpec(key: app, services: asked), pull: policies, find)
         var service = service
         for index in open {

@@ -132,7 +132,7 @@ package struct VolumeOwners: Sendable {
     package func record(_ origins: [ObjectKey: VolumeOrigin]) async {
         guard let namespace = origins.keys.first?.namespace else { return }
         do {
-            let items = try origins.sorted { $0.key < $1.key }.map { try VolumeOrigin.records.put($0.key, $0.value) }
+            let items = try origins.sorted(on: \.key).map { try VolumeOrigin.records.put($0.key, $0.value) }
             // The request's idempotency key belongs to the change of the app.
             _ = try await NodeBackend.$writeKey.withValue(nil) {
                 try await backend.write(.changeRecords(ChangeRecords(items)))

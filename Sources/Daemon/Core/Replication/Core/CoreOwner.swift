@@ -143,7 +143,7 @@ package final class CoreOwner: Sendable {
         var options = LogFile.Options()
         options.ballastBytes = Self.ballastBytes
         options.mustExist = hasLog
-        if observes, FileManager.default.fileExists(atPath: logDirectory) {
+        if observes, pathExists(logDirectory) {
             try FileManager.default.removeItem(atPath: logDirectory)
         }
         let file = try LogFile(

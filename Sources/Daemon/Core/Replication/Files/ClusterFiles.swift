@@ -43,7 +43,7 @@ package struct ClusterKey: Sendable, CustomStringConvertible, CustomReflectable 
     package func open(_ text: String) throws(DaemonError) -> String {
         do {
             guard let data = Data(base64Encoded: text) else { throw CryptoKitError.incorrectParameterSize }
-            return String(decoding: try AES.GCM.open(try AES.GCM.SealedBox(combined: data), using: key), as: UTF8.self)
+            return String(utf8: try AES.GCM.open(try AES.GCM.SealedBox(combined: data), using: key))
         } catch {
             throw DaemonError(
                 "cannot decrypt a cluster secret with this node's cluster key",
@@ -90,7 +90,7 @@ package struct ClusterFiles: Sendable {
     }
 
     private static func fault(_ verb: String, _ path: String) -> DaemonError {
-        DaemonError("cannot \(verb) `\(path)`: \(String(cString: strerror(errno)))")
+        DaemonError("cannot \(verb) `\(path)`: \(errorText(errno))")
     }
 
     /// - Parameter authorities: PEM, all that are believed.
@@ -109,15 +109,15 @@ package struct ClusterFiles: Sendable {
 
     private func makeDirectory() throws(DaemonError) {
         if mkdir(directory, 0o700) != 0, errno != EEXIST {
-            throw DaemonError("cannot create `\(directory)`: \(String(cString: strerror(errno)))")
+            throw DaemonError("cannot create `\(directory)`: \(errorText(errno))")
         }
     }
 
     /// With what this node encrypts its traffic to others; made now if there is none. Nobody else needs the one before.
     package func ensureTrafficKey() throws -> OverlayEncryption {
         try Self.making.withLock { _ in
-            let known = FileManager.default.contents(atPath: trafficKeyPath)
-                .flatMap { SecretBytes(base64: Secret(String(decoding: $0, as: UTF8.self))) }
+            let known = fileContents(trafficKeyPath)
+                .flatMap { SecretBytes(base64: Secret(String(utf8: $0))) }
                 .flatMap { try? Curve25519.KeyAgreement.PrivateKey(rawRepresentation: $0.bytes) }
             let key = known ?? Curve25519.KeyAgreement.PrivateKey()
             let secret = SecretBytes(Array(key.rawRepresentation))
@@ -149,7 +149,7 @@ package struct ClusterFiles: Sendable {
 
     /// Nil on a node that does not hold it.
     package func clusterKey() -> ClusterKey? {
-        FileManager.default.contents(atPath: keyPath).flatMap { Base32.bytes(String(decoding: $0, as: UTF8.self)) }
+        fileContents(keyPath).flatMap { Base32.bytes(String(utf8: $0)) }
             .flatMap { ClusterKey($0) }
     }
 

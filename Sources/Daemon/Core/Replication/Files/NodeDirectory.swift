@@ -61,14 +61,14 @@ package final class NodeDirectory {
         self.lock = lock
     }
 
-    package static func text(_ status: Int32) -> String { String(cString: strerror(status)) }
+    package static func text(_ status: Int32) -> String { errorText(status) }
 
     // MARK: - Plan
 
     package func plan() throws(Problem) -> Plan? { try Self.plan(in: path) }
 
     private static func plan(in path: String) throws(Problem) -> Plan? {
-        guard let data = FileManager.default.contents(atPath: "\(path)/\(planName)") else { return nil }
+        guard let data = fileContents("\(path)/\(planName)") else { return nil }
         do {
             return try JSON.decode(Plan.self, from: data)
         } catch {
@@ -120,7 +120,7 @@ package final class NodeDirectory {
         guard lstat(path, &status) == 0 else { return 0 }
         guard status.st_mode & S_IFMT == S_IFDIR else { return Int64(status.st_size) }
         // A directory that vanishes meanwhile has no bytes.
-        let names = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
+        let names = directoryEntries(path)
         return names.reduce(0) { $0 + bytes(at: "\(path)/\($1)") }
     }
 
@@ -158,7 +158,7 @@ package final class NodeDirectory {
     }
 
     package func removeTree(_ path: String) throws {
-        if FileManager.default.fileExists(atPath: path) { try FileManager.default.removeItem(atPath: path) }
+        if pathExists(path) { try FileManager.default.removeItem(atPath: path) }
     }
 
     private static func copyTree(_ source: String, to target: String) throws {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
+internal import Idioms
 package import Model
 internal import Programs
 package import Raft
@@ -45,7 +46,7 @@ package struct NodeFile: Codable, Hashable {
     /// - Throws: `Problem` when there is none or it cannot be read.
     package static func read(_ dataDirectory: String) throws(Problem) -> NodeFile {
         let path = "\(dataDirectory)/\(fileName)"
-        guard let data = FileManager.default.contents(atPath: path) else {
+        guard let data = fileContents(path) else {
             throw Problem(
                 .notFound, "`\(dataDirectory)` is not the data directory of a node: it has no `\(fileName)`",
                 hint: "specify the daemon's data directory with --data-dir DIR")

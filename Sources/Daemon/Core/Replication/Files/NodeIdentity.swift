@@ -51,7 +51,7 @@ package final class NodeIdentity: Sendable {
         mark = "\(dataDirectory)/\(Self.markName)"
         directory = dataDirectory
         // An older file does not say so. This other file is made only after the log.
-        hasLog = file.hasLog ?? FileManager.default.fileExists(atPath: KnownIncarnations.path(dataDirectory))
+        hasLog = file.hasLog ?? pathExists(KnownIncarnations.path(dataDirectory))
         id = file.id
         name = file.name
         clusterID = file.clusterId
@@ -66,13 +66,13 @@ package final class NodeIdentity: Sendable {
     private static func readOrMake(
         _ dataDirectory: String, _ wanted: String?, _ peers: PeerConfiguration?
     ) throws -> NodeFile {
-        if let reason = FileManager.default.contents(atPath: "\(dataDirectory)/\(markName)") {
+        if let reason = fileContents("\(dataDirectory)/\(markName)") {
             throw DaemonError(
-                "the data directory `\(dataDirectory)` is quarantined: \(String(decoding: reason, as: UTF8.self))",
+                "the data directory `\(dataDirectory)` is quarantined: \(String(utf8: reason))",
                 hint: replacement)
         }
         try NodeDirectory.refuseUnfinished(dataDirectory)
-        if FileManager.default.fileExists(atPath: "\(dataDirectory)/\(NodeFile.fileName)") {
+        if pathExists("\(dataDirectory)/\(NodeFile.fileName)") {
             var file: NodeFile = try readFile(dataDirectory)
             if let peers {
                 try check(file, peers, dataDirectory)
@@ -177,13 +177,13 @@ package final class NodeIdentity: Sendable {
     package static func hostName() -> String {
         var buffer = [CChar](repeating: 0, count: 256)
         gethostname(&buffer, 255)
-        return String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+        return String(utf8: buffer.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) })
     }
 
     /// A name as one DNS label.
     package static func label(_ text: String) -> String {
         let short = text.split(separator: ".").first.map(String.init) ?? ""
-        let mapped = short.lowercased().map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" }
+        let mapped = short.lowercased().map { $0.isASCIIAlphanumeric() ? $0 : "-" }
         let trimmed = String(mapped).split(separator: "-").joined(separator: "-")
         return trimmed.isEmpty ? "node" : String(trimmed.prefix(40))
     }

@@ -25,7 +25,7 @@ package struct OldNodeState {
         let stored: (level: Int, appliedIndex: UInt64)? = try StateMigration.inspect(file: file)
         var level: Int? = stored?.level
         var start: (snapshot: SnapshotManifest, store: SnapshotStore)?
-        if stored?.appliedIndex ?? 0 == 0, FileManager.default.fileExists(atPath: dataDirectory + "/snapshots") {
+        if stored?.appliedIndex ?? 0 == 0, pathExists(dataDirectory + "/snapshots") {
             let store: SnapshotStore = try SnapshotStore(path: dataDirectory + "/snapshots")
             if let snapshot = store.newest {
                 start = (snapshot, store)
@@ -116,7 +116,7 @@ package struct OldNodeState {
     }
 
     private func hasLog() throws -> Bool {
-        guard FileManager.default.fileExists(atPath: path + "/log") else { return false }
+        guard pathExists(path + "/log") else { return false }
         return try FileManager.default.contentsOfDirectory(atPath: path + "/log").contains { $0.hasSuffix(".log") }
     }
 

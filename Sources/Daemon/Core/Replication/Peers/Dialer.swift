@@ -226,7 +226,7 @@ package enum PeerSocket {
             guard let first = failure.connectionErrors.first else { return "the host name is unknown" }
             return cause(of: first.error)
         }
-        if let failure = error as? IOError { return String(cString: strerror(failure.errnoCode)).lowercased() }
+        if let failure = error as? IOError { return errorText(failure.errnoCode).lowercased() }
         if case ChannelError.connectTimeout = error { return "connection timed out" }
         return "\(error)"
     }

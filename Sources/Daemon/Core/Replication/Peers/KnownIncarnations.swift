@@ -33,13 +33,13 @@ package final class KnownIncarnations: Sendable {
     /// Reads the file or makes it, durably, with a fresh incarnation.
     package init(dataDirectory: String) throws(DaemonError) {
         path = Self.path(dataDirectory)
-        if FileManager.default.fileExists(atPath: path) {
+        if pathExists(path) {
             do {
-                guard let data = FileManager.default.contents(atPath: path) else { throw CocoaError(.fileReadUnknown) }
+                guard let data = fileContents(path) else { throw CocoaError(.fileReadUnknown) }
                 let file = try JSON.decode(File.self, from: data)
                 own = file.incarnation
                 known = Mutex(
-                    Dictionary(file.known.map { ($0.id, $0.incarnation) }, uniquingKeysWith: { first, _ in first }))
+                    Dictionary(keepingFirst: file.known.map { ($0.id, $0.incarnation) }))
                 return
             } catch {
                 throw DaemonError(
@@ -77,7 +77,7 @@ package final class KnownIncarnations: Sendable {
     }
 
     private func write(_ table: [MemberID: UInt64]) throws(DaemonError) {
-        let known = table.sorted { $0.key < $1.key }.map { File.Known(id: $0.key, incarnation: $0.value) }
+        let known = table.sorted(on: \.key).map { File.Known(id: $0.key, incarnation: $0.value) }
         do {
             try replaceFile(path, with: try JSON.encode(File(incarnation: own, known: known), pretty: true))
         } catch {

@@ -45,11 +45,11 @@ package struct LoneAuthority: NodeLoop {
         -> CertificateAuthority?
     {
         let stem = path(of: clusterID, in: dataDirectory)
-        guard let pem = FileManager.default.contents(atPath: "\(stem).pem") else { return nil }
-        let key = FileManager.default.contents(atPath: "\(stem).key") ?? Data()
+        guard let pem = fileContents("\(stem).pem") else { return nil }
+        let key = fileContents("\(stem).key") ?? Data()
         do throws(DaemonError) {
             return try CertificateAuthority(
-                certificate: String(decoding: pem, as: UTF8.self), key: String(decoding: key, as: UTF8.self))
+                certificate: String(utf8: pem), key: String(utf8: key))
         } catch {
             throw DaemonError(
                 "cannot use `\(stem).pem` and its key: \(error.message)",
@@ -60,7 +60,7 @@ package struct LoneAuthority: NodeLoop {
     /// For a node of a cluster: there the key of an authority is kept sealed.
     package static func remove(from dataDirectory: String) throws {
         let directory = place(in: dataDirectory).directory
-        if FileManager.default.fileExists(atPath: directory) { try FileManager.default.removeItem(atPath: directory) }
+        if pathExists(directory) { try FileManager.default.removeItem(atPath: directory) }
     }
 
     package var pace: Pace { .tick(.seconds(30)) }

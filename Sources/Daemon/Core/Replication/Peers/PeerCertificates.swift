@@ -183,7 +183,7 @@ package final class PeerCertificates: Sendable {
         let bytes = try contents(of: path)
         do {
             return Key(
-                pem: bytes, parsed: try Certificate.PrivateKey(pemEncoded: String(decoding: bytes, as: UTF8.self)))
+                pem: bytes, parsed: try Certificate.PrivateKey(pemEncoded: String(utf8: bytes)))
         } catch {
             throw DaemonError(
                 "`\(path)` contains no readable private key", hint: "use a PEM file without a passphrase")
@@ -191,8 +191,8 @@ package final class PeerCertificates: Sendable {
     }
 
     private static func contents(of path: String) throws(DaemonError) -> [UInt8] {
-        guard let data = FileManager.default.contents(atPath: path) else {
-            throw DaemonError("cannot read `\(path)`: \(String(cString: strerror(errno)))")
+        guard let data = fileContents(path) else {
+            throw DaemonError("cannot read `\(path)`: \(errorText(errno))")
         }
         guard data.count <= 1 << 20 else {
             throw DaemonError("`\(path)` is too large for a certificate (more than 1 MiB)")

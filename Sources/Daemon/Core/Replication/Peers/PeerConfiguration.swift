@@ -49,9 +49,9 @@ package struct PeerConfiguration: Hashable, Sendable {
     /// - Parameter nodeName: name of this node, for a list without `self`.
     /// - Throws: `DaemonError` naming the file, the entry and what to do.
     package static func load(path: String, nodeName: String) throws(DaemonError) -> PeerConfiguration {
-        guard let data = FileManager.default.contents(atPath: path) else {
+        guard let data = fileContents(path) else {
             throw DaemonError(
-                "cannot read the peer list `\(path)`: \(String(cString: strerror(errno)))",
+                "cannot read the peer list `\(path)`: \(errorText(errno))",
                 hint: "check the path given with --peers")
         }
         guard data.count <= fileBytesMax else {
@@ -121,7 +121,7 @@ package struct PeerConfiguration: Hashable, Sendable {
         }
         func resolved(_ path: String) -> String { path.hasPrefix("/") ? path : directory + path }
         return PeerConfiguration(
-            clusterID: file.clusterId, own: own, members: peers.sorted { $0.id < $1.id }, listen: listen,
+            clusterID: file.clusterId, own: own, members: peers.sorted(on: \.id), listen: listen,
             files: CertificateFiles(
                 authority: resolved(file.ca), certificate: resolved(file.certificate), key: resolved(file.key)))
     }

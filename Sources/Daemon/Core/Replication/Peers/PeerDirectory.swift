@@ -49,8 +49,7 @@ package struct PeerDirectory: Hashable, Sendable {
     package mutating func replace(_ peers: [Peer], removed: Set<MemberID>) {
         self.removed = removed
         self.peers = Dictionary(
-            peers.filter { $0.id != own.id && !removed.contains($0.id) }.map { ($0.id, $0) },
-            uniquingKeysWith: { first, _ in first })
+            keepingFirst: peers.filter { $0.id != own.id && !removed.contains($0.id) }.map { ($0.id, $0) })
     }
 
     package func hello(to peer: MemberID, stream: StreamKind) -> Hello {

@@ -149,7 +149,7 @@ package struct PeerRefusal: Error, Hashable, Sendable {
         guard let raw = reader.take(UInt16.self), reader.rest.count <= Self.textBytesMax else { return nil }
         code = Code(rawValue: raw) ?? .other
         text = String(
-            String(decoding: reader.rest, as: UTF8.self).unicodeScalars.map {
+            String(utf8: reader.rest).unicodeScalars.map {
                 $0.value < 0x20 || (0x7F...0x9F).contains($0.value) ? " " : Character($0)
             })
     }

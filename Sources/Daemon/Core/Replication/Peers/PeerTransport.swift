@@ -164,7 +164,7 @@ package final class PeerTransport: Service {
             }
             return (state.listeners, state.links, state.accepted)
         }
-        var closing = links.sorted { $0.key < $1.key }.flatMap { $0.value.stop() }
+        var closing = links.sorted(on: \.key).flatMap { $0.value.stop() }
         for listener in listeners {
             listener.close(promise: nil)
             closing.append(listener.closeFuture)
@@ -273,7 +273,7 @@ package final class PeerTransport: Service {
     }
 
     /// The others, as they are known now, by ascending id.
-    var peers: [Peer] { environment.directory.peers.values.sorted { $0.id < $1.id } }
+    var peers: [Peer] { environment.directory.peers.values.sorted(on: \.id) }
 
     var peerIDs: [MemberID] { environment.directory.peers.keys.sorted() }
 
@@ -284,7 +284,7 @@ package final class PeerTransport: Service {
             guard state.isRunning else { return [] }
             let directory = environment.directory
             var fresh: [RaftLink] = []
-            for peer in directory.peers.values.sorted(by: { $0.id < $1.id }) {
+            for peer in directory.peers.values.sorted(on: \.id) {
                 var link = state.links[peer.id] ?? makeLink(peer)
                 if link.raft == nil, state.members?.contains(peer.id) != false {
                     let raft = RaftLink(
@@ -319,7 +319,7 @@ package final class PeerTransport: Service {
         let now = NIODeadline.now()
         let directory = environment.directory
         let (links, heard, last) = state.withLock { ($0.links, $0.heard, $0.lastHeard) }
-        return directory.peers.values.sorted { $0.id < $1.id }.map { peer in
+        return directory.peers.values.sorted(on: \.id).map { peer in
             let link = links[peer.id]?.raft?.status
             return PeerStatus(
                 id: peer.id, name: peer.name, address: "\(peer.address)", isConnected: link?.isConnected ?? false,

@@ -114,7 +114,7 @@ package final class Runner: Sendable {
         outcome.status = ProgramStart.wait(for: pid)
         withExtendedLifetime(input) {}
 
-        let cause = String(decoding: reported, as: UTF8.self)
+        let cause = String(utf8: reported)
         if let limit = RunLimitError.Limit(rawValue: cause) ?? exceeded {
             throw RunLimitError(limit: limit, limits: job.limits, log: outcome.log)
         }

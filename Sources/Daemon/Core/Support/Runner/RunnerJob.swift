@@ -79,5 +79,5 @@ package struct RunOutcome: Sendable {
     /// The last 32 KiB of standard error.
     package var log: [UInt8] = []
 
-    package var text: String { String(decoding: output, as: UTF8.self) }
+    package var text: String { String(utf8: output) }
 }

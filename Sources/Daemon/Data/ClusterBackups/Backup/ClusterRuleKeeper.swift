@@ -51,7 +51,7 @@ struct ClusterRuleKeeper: Controller {
                 if (error as? Problem)?.code != .notFound { failures[database.key.namespace] = VolumeCopy.fault(error) }
             }
         }
-        for (namespace, volumes) in Dictionary(grouping: volumes, by: \.key.namespace).sorted(by: { $0.key < $1.key }) {
+        for (namespace, volumes) in Dictionary(grouping: volumes, by: \.key.namespace).sorted(on: \.key) {
             var wanted: VolumeBackupRule? = schedule.map {
                 VolumeBackupRule(
                     schedule: $0, zone: rule.zone, keep: rule.keep, directory: rule.target.volumesPlace(namespace),

@@ -62,7 +62,7 @@ struct StateBackup: Sendable {
         let manifest: ClusterManifest = ClusterManifest(
             clusterId: setup.clusterID, createdAt: entry.at, recoveryCode: Secret(target.key.recoveryCode),
             dataKey: target.keys.dataKey, rule: setup.rule, credentials: setup.stored.value.secret, images: images,
-            directories: directories.isEmpty ? nil : directories, apps: apps)
+            directories: directories.nilIfEmpty, apps: apps)
         try await repository.write(RepositoryContents.manifestName(entry.id), tags: tags) { take in
             try await take(Array(try JSON.encode(manifest)))
         }

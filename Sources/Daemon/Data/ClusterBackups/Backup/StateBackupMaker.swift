@@ -104,7 +104,7 @@ final class StateBackupMaker: Controller {
         try await setup.updateStatus(backend) { status in
             (status.backups, status.stateBytes, status.failure) = (outcome.backups, outcome.bytes, nil)
             (status.images, status.missingImages) = (outcome.images, outcome.missingImages)
-            status.directories = outcome.directories.isEmpty ? nil : outcome.directories
+            status.directories = outcome.directories.nilIfEmpty
             status.missingPath = outcome.hostPaths.pieces([]).first { $0.status == .failed }
             status.apps = outcome.apps
             if kind == .scheduled, status.nextAt == setup.status.nextAt { status.nextAt = next }

@@ -85,7 +85,7 @@ struct DirectoryArchives: Sendable {
         if hasKey, meta.level >= .level9 {
             let call = HostDirectoryCall.backUp(path.key, name: name, host: path.path, repository.access)
             let line = try await transfers.openHostDirectory(call, on: node).complete(stallLimit: Self.silenceMax)
-            bytes = Int64(String(decoding: line.dropLast(), as: UTF8.self)) ?? 0
+            bytes = Int64(String(utf8: line.dropLast())) ?? 0
         } else {
             let session = try await transfers.openHostDirectory(.read(path.key), on: node)
             bytes = try await session.closing {
@@ -121,7 +121,7 @@ struct DirectoryArchives: Sendable {
             case .errorOutput(let bytes): text += bytes.prefix(max(0, 16_384 - text.count))
             case .ended(code: 0): return try JSON.decode(HostDirectoryCopy.self, from: Data(text))
             case .ended:
-                let lines = String(decoding: text.prefix(1_000), as: UTF8.self).split(separator: "\n")
+                let lines = String(utf8: text.prefix(1_000)).split(separator: "\n")
                 throw Unread(text: lines.joined(separator: "; "))
             }
         }

@@ -5,6 +5,7 @@ internal import FeatureAPI
 internal import Findings
 internal import FoundationEssentials
 internal import GitSources
+internal import Idioms
 internal import Model
 internal import Replication
 internal import StandbyPlan
@@ -102,7 +103,7 @@ struct ImportPlan: Sendable {
                 .conflict, "cannot decrypt the secrets in the backup: the key belongs to another cluster",
                 hint: "use an older backup, or the recovery code of the cluster that made this one")
         }
-        for (table, count) in unreadable.sorted(by: { $0.key < $1.key }) {
+        for (table, count) in unreadable.sorted(on: \.key) {
             report.notes.append(
                 "the old cluster's key does not open \(count) of the values in `\(table)`: set them again")
         }
@@ -148,7 +149,7 @@ struct ImportPlan: Sendable {
                 } else if let row = try view.newestSecret(key), let text = try? oldKey?.open(row.sealedData) {
                     let bytes: [UInt8] = SecretBytes(base64: Secret(redirected(secret: text)))?.bytes ?? []
                     texts.append(
-                        CopyReach.Text(title: "secret `\(file.name)`", content: String(decoding: bytes, as: UTF8.self)))
+                        CopyReach.Text(title: "secret `\(file.name)`", content: String(utf8: bytes)))
                 }
             }
         }

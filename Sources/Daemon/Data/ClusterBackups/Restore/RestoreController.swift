@@ -55,7 +55,7 @@ package struct RestoreController: Controller {
         for index in plan.parts.indices where plan.parts[index].database?.retries == true {
             if case .restoring = plan.facts[plan.parts[index].id] { plan.parts[index].database?.retries = false }
         }
-        var parts: [String: RestorePart] = Dictionary(plan.parts.map { ($0.id, $0) }) { first, _ in first }
+        var parts: [String: RestorePart] = Dictionary(keepingFirst: plan.parts.map { ($0.id, $0) })
         var record: RestoreRecord = plan.record
         var items: [ChangeRecords.Item] = []
         for step in plan.steps {

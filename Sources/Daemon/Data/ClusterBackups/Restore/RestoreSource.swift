@@ -24,7 +24,7 @@ struct RestoreSource: Codable, Sendable {
     }
 
     func sealed(_ backend: NodeBackend) async throws -> String {
-        try await BackupSecrets(backend).backupKey().seal(String(decoding: try JSON.encode(self), as: UTF8.self))
+        try await BackupSecrets(backend).backupKey().seal(String(utf8: try JSON.encode(self)))
     }
 }
 

@@ -84,7 +84,7 @@ struct TargetClaim: Codable, Sendable {
 
     private func createDirectory() async throws {
         try await Self.threads.run { () throws(Problem) in
-            guard !FileManager.default.fileExists(atPath: target.url) else { return }
+            guard !pathExists(target.url) else { return }
             do {
                 try FileManager.default.createDirectory(
                     atPath: target.url, withIntermediateDirectories: createsParents,

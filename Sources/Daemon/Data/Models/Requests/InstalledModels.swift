@@ -57,7 +57,7 @@ package struct InstalledModels: Sendable {
         let uses: [ObjectKey: Timestamp] = try await backend.state.read {
             try WeightsUse.times(of: rows, in: $0, now: now)
         }
-        let users = Dictionary(volumes.map { ($0.key, $0.users) }, uniquingKeysWith: { first, _ in first })
+        let users = Dictionary(keepingFirst: volumes.map { ($0.key, $0.users) })
         let busy = rows.flatMap(\.volumes).filter(asking).compactMap(\.node)
         var work: [ObjectKey: WeightsWorkView] = [:]
         for (_, answer) in await weightsAnswers(of: nodes.filter { busy.contains($0.id) }) {
@@ -114,7 +114,7 @@ package struct InstalledModels: Sendable {
                     metadata: ["node": "\(node.name)", "reason": "\(failureText(error))"])
             }
         }
-        return answers.sorted { $0.node.name < $1.node.name }
+        return answers.sorted(on: \.node.name)
     }
 
     // MARK: - Room

@@ -59,7 +59,7 @@ actor CopyKeeper {
         let mine: [StoredStandby] = all.filter {
             $0.record.target == node || $0.record.copy?.node == node || $0.record.isArriving && $0.home == node
         }
-        let records: [String: StandbyRecord] = Dictionary(mine.map { ($0.record.id, $0.record) }) { first, _ in first }
+        let records: [String: StandbyRecord] = Dictionary(keepingFirst: mine.map { ($0.record.id, $0.record) })
         attempts = attempts.filter { records[$0.key] != nil }
         for (id, job) in jobs where job.epoch != nil && (records[id]?.epoch != job.epoch || records[id]?.claim != nil) {
             job.task.cancel()

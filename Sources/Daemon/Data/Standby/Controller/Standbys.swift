@@ -29,7 +29,7 @@ package struct Standbys: Sendable {
             for: all.compactMap(\.record.copy), backend.calls)
         return try await backend.state.read { view in
             try StandbyGroup.all(view).flatMap { try $0.views(view, clocks: readings, now: Clock.now()) }
-        }.sorted { $0.key < $1.key }
+        }.sorted(on: \.key)
     }
 
     func changeStandbyGroup(

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 
 /// The little of XML that buckets answer with: an element, and those in it by name.
 struct BucketAnswer: Sendable {
     private let content: Substring
 
-    init(_ body: [UInt8]) { content = Substring(String(decoding: body, as: UTF8.self)) }
+    init(_ body: [UInt8]) { content = Substring(String(utf8: body)) }
     private init(_ content: Substring) { self.content = content }
 
     /// In the order they stand. None of those that are asked for has one of its own name in it.
@@ -33,6 +34,6 @@ struct BucketAnswer: Sendable {
             ("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&apos;", "'"), ("&#34;", "\""), ("&#39;", "'"),
             ("&amp;", "&"),
         ]
-        .reduce(String(decoding: content.utf8.prefix(8 << 10), as: UTF8.self)) { $0.replacing($1.0, with: $1.1) }
+        .reduce(String(utf8: content.utf8.prefix(8 << 10))) { $0.replacing($1.0, with: $1.1) }
     }
 }

@@ -188,7 +188,7 @@ struct BucketClient: Sendable {
             let answer = try await http.send(made(request, sums))
             // What takes long is answered before it is known how it ends.
             guard answer.isSuccess, !Self.isError(answer.body) else { throw BucketFault(answer) }
-            if let result = request.result, !String(decoding: answer.body, as: UTF8.self).contains(result) {
+            if let result = request.result, !String(utf8: answer.body).contains(result) {
                 var fault = BucketFault(answer)
                 (fault.code, fault.message) = (BucketFault.noResult, "the server's response has no \(result)")
                 throw fault
@@ -198,7 +198,7 @@ struct BucketClient: Sendable {
     }
 
     private static func isError(_ body: [UInt8]) -> Bool {
-        !body.isEmpty && body.count < 64 << 10 && String(decoding: body, as: UTF8.self).contains("<Error>")
+        !body.isEmpty && body.count < 64 << 10 && String(utf8: body).contains("<Error>")
     }
 
     private func persisting<Value>(_ request: Request, _ work: () async throws -> Value) async throws -> Value {

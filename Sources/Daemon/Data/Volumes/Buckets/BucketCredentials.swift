@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import AWSSigning
+internal import Idioms
 package import Model
 
 /// What opens a bucket, as a secret of the cluster has it.
@@ -20,7 +21,7 @@ package struct BucketCredentials: Hashable, Sendable {
     /// CSV file of Amazon's console; or key id and secret key, a line each.
     /// - Throws: `badRequest`, without a word of what is in it.
     package init(_ content: SecretBytes, of secret: ObjectKey?) throws(Problem) {
-        var lines = String(decoding: content.bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
+        var lines = String(utf8: content.bytes).split(whereSeparator: \.isNewline)
             .map { Self.trimmed($0) }.filter { !$0.isEmpty && !$0.hasPrefix("#") && !$0.hasPrefix(";") }
         if lines.count == 2, lines[0] == "Access key ID,Secret access key" {
             lines = lines[1].split(separator: ",").map(String.init)
@@ -66,7 +67,7 @@ package struct BucketCredentials: Hashable, Sendable {
         let text: String = trimmed(text)
         let rest: Substring.UTF8View = text.utf8.dropFirst()
         if let quote = text.utf8.first, "'\"".utf8.contains(quote), let end = rest.lastIndex(of: quote) {
-            return String(decoding: rest[..<end], as: UTF8.self)
+            return String(utf8: rest[..<end])
         }
         return trimmed(text[..<(text.firstRange(of: " #")?.lowerBound ?? text.endIndex)])
     }

@@ -154,8 +154,7 @@ package struct VolumeBackups: Sendable {
 
     /// Leaves out the places that could not be listed.
     static func byPlace(_ seen: [SeenBackups]) -> [String: [VolumeBackupFile]] {
-        Dictionary(
-            seen.filter { $0.fault == nil }.map { ($0.place, $0.files) }, uniquingKeysWith: { first, _ in first })
+        Dictionary(keepingFirst: seen.filter { $0.fault == nil }.map { ($0.place, $0.files) })
     }
 
     /// - Parameter isFirstNow: one is made at once, beside those of the rule.

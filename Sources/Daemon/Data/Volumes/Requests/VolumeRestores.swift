@@ -38,7 +38,7 @@ extension VolumeTransfers {
                 guard case .output(let bytes) = output else { continue }
                 rest += bytes
                 while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
-                    if let count = Int64(String(decoding: rest[..<end], as: UTF8.self)) {
+                    if let count = Int64(String(utf8: rest[..<end])) {
                         await progress(count)
                     } else {
                         outcome = try JSON.decode(VolumeRestoreOutcome.self, from: Data(rest[..<end]))

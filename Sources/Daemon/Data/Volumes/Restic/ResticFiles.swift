@@ -89,7 +89,7 @@ extension ResticRepository {
     }
 
     private static func failure(_ action: String, _ path: String, _ number: Int32) -> Problem {
-        Problem(.conflict, "cannot \(action) `\(path)`: \(String(cString: strerror(number)))")
+        Problem(.conflict, "cannot \(action) `\(path)`: \(errorText(number))")
     }
 
     private func transfer(
@@ -115,7 +115,7 @@ extension ResticRepository {
         var (rest, done): ([UInt8], (bytes: Int64, files: Int)) = ([], (0, 0))
         var end: ContinuousClock.Instant = .now + ResticProcess.silenceMax
         while let piece = try await process.read(until: end) {
-            let lines = (rest + piece).split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+            let lines = (rest + piece).parts(between: UInt8(ascii: "\n"))
             rest = Array((lines.last ?? []).suffix(1 << 20))
             for report in lines.dropLast().compactMap({ try? JSON.decodeForeign(Report.self, from: Array($0)) }) {
                 last = report

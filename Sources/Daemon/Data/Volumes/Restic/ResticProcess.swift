@@ -97,7 +97,7 @@ final class ResticProcess: Sendable {
 
     private static func failure(_ doing: String, _ number: Int32) -> Problem {
         Problem(
-            .internal, "cannot \(doing): \(String(cString: strerror(number)))",
+            .internal, "cannot \(doing): \(errorText(number))",
             hint: "check the free memory of the node")
     }
 
@@ -142,7 +142,7 @@ final class ResticProcess: Sendable {
                 // Broken is ended, too: its status says how.
                 return count < 0 && [EAGAIN, EINTR].contains(errno) ? nil : bytes
             }
-            if let piece { return piece.isEmpty ? nil : piece }
+            if let piece { return piece.nilIfEmpty }
             guard ContinuousClock.now < end else { throw silent() }
         }
     }
@@ -220,7 +220,7 @@ private final class Errors: Sendable {
 
     private let said = Mutex<(bytes: [UInt8], isOver: Bool)>(([], false))
 
-    var text: String { String(decoding: said.withLock { $0.bytes }, as: UTF8.self) }
+    var text: String { String(utf8: said.withLock { $0.bytes }) }
 
     /// - Parameter descriptor: closed at the end.
     init(_ descriptor: Int32) {

@@ -83,7 +83,7 @@ package struct ResticRepository: Sendable {
     func masterKey() async throws -> [UInt8] { try await run(["cat", "masterkey", "--no-lock"]) }
 
     func keyNames() async throws -> [String] {
-        String(decoding: try await run(["list", "keys", "--no-lock"]), as: UTF8.self).split(separator: "\n").map(
+        String(utf8: try await run(["list", "keys", "--no-lock"])).split(separator: "\n").map(
             String.init)
     }
 

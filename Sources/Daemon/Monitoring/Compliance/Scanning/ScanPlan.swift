@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Admission
+internal import Idioms
 internal import Model
 internal import Store
 
@@ -62,7 +63,7 @@ struct ScanPlan: Sendable {
             // A schedule's tag may have moved, which only its own use finds out.
             overdue.append((entry.uses.first { $0.digest == nil } ?? entry.uses[0], time))
         }
-        return new + overdue.sorted { $0.at < $1.at }.map(\.use)
+        return new + overdue.sorted(on: \.at).map(\.use)
     }
 
     /// The names of the records to delete so that `new` fits: unused ones first, and the oldest first.
@@ -71,8 +72,8 @@ struct ScanPlan: Sendable {
             guard let record = entry.record, record.name != new.name else { return nil }
             return (record, !entry.uses.isEmpty)
         }
-        let unused: [ScanRecord] = others.filter { !$0.isUsed }.map(\.record).sorted { $0.attemptedAt < $1.attemptedAt }
-        let used: [ScanRecord] = others.filter(\.isUsed).map(\.record).sorted { $0.attemptedAt < $1.attemptedAt }
+        let unused: [ScanRecord] = others.filter { !$0.isUsed }.map(\.record).sorted(on: \.attemptedAt)
+        let used: [ScanRecord] = others.filter(\.isUsed).map(\.record).sorted(on: \.attemptedAt)
         let own: [ScanRecord] = new.owner == nil ? [] : unused.filter { $0.owner == new.owner }
         let first: [String] = own.dropLast(Self.unusedMaxPerOwner - 1).map(\.name)
         let rest: [String] = (unused + used).map(\.name).filter { !first.contains($0) }

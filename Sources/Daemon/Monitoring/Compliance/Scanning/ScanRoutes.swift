@@ -40,7 +40,7 @@ package enum ScanRoutes {
                 let subject: ScanSubject = try await subject(body.image, body.pull, request, store)
                 let document: [UInt8] = try await scanner.sbom(
                     subject, body.format ?? .cyclonedx, queue: request.caller.share)
-                return APIReply.text(String(decoding: document, as: UTF8.self), type: "application/json")
+                return APIReply.text(String(utf8: document), type: "application/json")
             },
             .get(ScanAPI.scanner) { request in
                 guard var settings: ScannerSettings = try await store.settings()?.value else {

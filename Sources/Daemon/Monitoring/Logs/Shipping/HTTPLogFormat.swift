@@ -88,11 +88,11 @@ enum HTTPLogFormat {
             json.put(",\"endTimeUnixNano\":\"\(span.end)\",\"name\":")
             json.put(quoted: span.name)
             json.put(",\"attributes\":[")
-            for (number, attribute) in span.attributes.sorted(by: { $0.key < $1.key }).enumerated() {
+            for (number, attribute) in span.attributes.sorted(on: \.key).enumerated() {
                 if number > 0 { json.put(",") }
                 json.put(attribute: attribute.key, attribute.value)
             }
-            for (number, attribute) in span.numbers.sorted(by: { $0.key < $1.key }).enumerated() {
+            for (number, attribute) in span.numbers.sorted(on: \.key).enumerated() {
                 if number > 0 || !span.attributes.isEmpty { json.put(",") }
                 json.put("{\"key\":\"\(attribute.key)\",\"value\":{\"intValue\":\"\(attribute.value)\"}}")
             }

@@ -2,6 +2,7 @@
 package import APIModel
 internal import ContainerRuntime
 internal import FoundationEssentials
+internal import Idioms
 package import Model
 internal import Synchronization
 internal import TaskLogs
@@ -42,7 +43,7 @@ struct ShipmentRecord: Hashable, Codable, Sendable {
 
     /// Nil where there is none that can be read: then lines come twice rather than never.
     static func read(_ path: String) -> ShipmentRecord? {
-        FileManager.default.contents(atPath: path).flatMap { try? JSON.decodeExact(ShipmentRecord.self, from: $0) }
+        fileContents(path).flatMap { try? JSON.decodeExact(ShipmentRecord.self, from: $0) }
     }
 
     /// Whole or not at all. It need not outlive a power cut, after which lines come twice. Blocks.

@@ -34,7 +34,7 @@ package final class LogShipping: Service {
         if mkdir(directory, 0o700) != 0, errno != EEXIST {
             log.warning(
                 "cannot save the positions of log targets: lines will be sent twice after a restart",
-                metadata: ["directory": "\(directory)", "error": "\(String(cString: strerror(errno)))"])
+                metadata: ["directory": "\(directory)", "error": "\(errorText(errno))"])
         }
         await cancelWhenGracefulShutdown { [self] in
             await withDiscardingTaskGroup { group in

@@ -166,7 +166,7 @@ actor LogTargetClient {
             else { return nil }
             return Refusal(lines: Int(clamping: rejected.value), why: answer.errorMessage ?? "no reason given")
         }
-        let words = String(decoding: response.body.prefix(1_000), as: UTF8.self).unicodeScalars
+        let words = String(utf8: response.body.prefix(1_000)).unicodeScalars
             .map { $0.value < 32 || $0.value == 127 ? " " : $0 }.prefix(300)
         let text = String(String.UnicodeScalarView(words)).split(separator: " ").joined(separator: " ")
         let why = "the target responded with status \(response.status)\(text.isEmpty ? "" : ": \(text)")"

@@ -52,7 +52,7 @@ package final class LogTargetDesk: Sendable {
     }
 
     package func seal(_ settings: LogTargetSettings) async throws -> String {
-        try await seal.seal(Secret(String(decoding: try JSON.encodeExact(settings), as: UTF8.self)))
+        try await seal.seal(Secret(String(utf8: try JSON.encodeExact(settings))))
     }
 
     /// Sends a line there now, or a span.

@@ -153,8 +153,8 @@ struct ContainerList {
     /// For values such as `80`, `53/udp` and `8000-8080/tcp`.
     private static func portTest(_ filters: DockerFilters, _ key: String) throws -> ([String]) -> Bool {
         func parsed(_ text: String) -> (range: ClosedRange<UInt16>, transport: Substring)? {
-            let parts: [Substring] = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
-            let ends: [Substring] = parts[0].split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
+            let parts: [Substring] = text.parts(between: "/", maxSplits: 1)
+            let ends: [Substring] = parts[0].parts(between: "-", maxSplits: 1)
             guard let low = UInt16(ends[0]), let high = UInt16(ends[ends.count - 1]), low <= high else { return nil }
             return (low...high, parts.count == 2 ? parts[1] : "tcp")
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Idioms
 internal import Model
 
 // The mounts in the `HostConfig` of a standalone container. They come from the spec; the client's request only chooses their notation.
@@ -51,7 +52,7 @@ extension ContainerDocument {
     private func bind(_ mount: MountSpec, from source: String, asIn sent: [String]) -> String? {
         guard mount.subPath == nil, !source.contains(":") else { return nil }
         for text in sent {
-            let parts: [String] = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+            let parts: [String] = text.parts(between: ":").map(String.init)
             guard (2...3).contains(parts.count), mount.hasTarget(parts[1]) else { continue }
             let isReadOnly: Bool = parts.count == 3 && parts[2].split(separator: ",").contains("ro")
             let words: [Substring] = parts.count == 3 ? parts[2].split(separator: ",") : []

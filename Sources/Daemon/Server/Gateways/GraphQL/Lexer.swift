@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Idioms
 internal import Model
 
 enum Token: Equatable, CustomStringConvertible {
@@ -41,7 +42,7 @@ struct Lexer {
         if take("\"") { return .scalar(try string()) }
         if first == UInt8(ascii: "-") || Self.isDigit(first) { return .scalar(try number()) }
         guard Self.isNamePart(first) else {
-            let character: Substring = String(decoding: bytes[index...].prefix(4), as: UTF8.self).prefix(1)
+            let character: Substring = String(utf8: bytes[index...].prefix(4)).prefix(1)
             throw error("unexpected character \(Validation.shown(String(character)))")
         }
         return .name(take(while: Self.isNamePart))
@@ -123,7 +124,7 @@ struct Lexer {
             position.column += 1
             if byte == UInt8(ascii: "\n") { position = SourceLocation(line: position.line + 1, column: 1) }
         }
-        return String(decoding: taken, as: UTF8.self)
+        return String(utf8: taken)
     }
 
     private static func isDigit(_ byte: UInt8) -> Bool { (48...57).contains(byte) }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Idioms
 internal import Model
 
 /// A request to the Kubernetes API that Hivemind can answer.
@@ -27,7 +28,7 @@ struct ProxyRequest: Equatable {
 
     /// - Throws: `notFound` for another path and `methodNotAllowed` for another method, with their names; `badRequest`.
     init(method: String, path: String, body: JSONValue) throws(Problem) {
-        let halves: [Substring] = path.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
+        let halves: [Substring] = path.parts(between: "?", maxSplits: 1)
         // Kubernetes' clients encode a space as `+`.
         query = halves.dropFirst().flatMap { $0.split(separator: "&") }.map { String($0.replacing("+", with: "%20")) }
         let subresource: String? = try read(path: String(halves[0]))

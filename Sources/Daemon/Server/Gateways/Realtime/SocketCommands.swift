@@ -5,6 +5,7 @@ internal import FleetLink
 internal import FleetProtocol
 internal import HTTPAPI
 internal import HTTPTypes
+internal import Idioms
 internal import Model
 internal import NIOCore
 internal import Telemetry
@@ -67,11 +68,11 @@ struct SocketCommands: MessageAnswerer {
     }
 
     private static func tree(_ value: some Encodable) -> JSONValue {
-        (try? JSON.encode(value)).flatMap { JSONValue(parsing: String(decoding: $0, as: UTF8.self)) } ?? .null
+        (try? JSON.encode(value)).flatMap { JSONValue(parsing: String(utf8: $0)) } ?? .null
     }
 
     private func payload(of reply: LocalReply) -> JSONValue {
-        let text: String = String(decoding: reply.body, as: UTF8.self)
+        let text: String = String(utf8: reply.body)
         if reply.headers[.contentType] == "application/x-ndjson" {
             return ["items": .array(text.split(separator: "\n").compactMap { JSONValue(parsing: String($0)) })]
         }

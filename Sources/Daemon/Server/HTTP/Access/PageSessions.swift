@@ -119,7 +119,7 @@ package final class PageSessions: Sendable {
             let caller: Caller = entry.caller
             guard entry.until > now, caller == .root || caller.kind == .token && caller.token != nil else { return nil }
             return Saved.Item(
-                cookie: cookie, proof: String(decoding: entry.proof, as: UTF8.self), until: entry.until,
+                cookie: cookie, proof: String(utf8: entry.proof), until: entry.until,
                 token: caller.token, secretHash: caller.secretHash)
         }
         return logins.isEmpty ? nil : Saved(cookieName: cookieName, logins: logins)

@@ -80,7 +80,7 @@ extension LocalAPI {
 
     /// Like `call`, but returns the handler's reply as it is. Pass a stream in it to `read`.
     package func open(_ call: LocalCall, as caller: Caller) async -> APIReply {
-        let halves = call.target.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
+        let halves = call.target.parts(between: "?", maxSplits: 1)
         let path = String(halves.first ?? ""), id = newID()
         var attempt: (request: APIRequest, route: Route)?
         do {

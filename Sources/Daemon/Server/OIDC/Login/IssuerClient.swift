@@ -137,7 +137,7 @@ final class IssuerClient: Sendable {
         if let authorities: String = issuer.ca { request.trust = .authorities(authorities) }
         do throws(HTTPError) {
             let response: HTTPResponse = try await Self.http.send(request)
-            return (response.status, JSONValue(parsing: String(decoding: response.body, as: UTF8.self)) ?? .null)
+            return (response.status, JSONValue(parsing: String(utf8: response.body)) ?? .null)
         } catch {
             switch error.code {
             case .cancelled: throw CancellationError()

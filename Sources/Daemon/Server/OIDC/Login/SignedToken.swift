@@ -2,6 +2,7 @@
 internal import BaseText
 internal import Crypto
 internal import FoundationEssentials
+internal import Idioms
 internal import JWTKit
 internal import Model
 internal import OIDCPlan
@@ -28,7 +29,7 @@ struct SignedToken: Sendable {
     private let keyID: String?
 
     init(_ text: Secret) throws(Problem) {
-        let parts: [Substring] = text.text.split(separator: ".", omittingEmptySubsequences: false)
+        let parts: [Substring] = text.text.parts(between: ".")
         guard text.text.utf8.count <= Self.bytesMax, parts.count == 3, let header: JSONValue = Self.object(parts[0]),
             let payload: JSONValue = Self.object(parts[1]), header["crit"] == nil
         else {

@@ -3,6 +3,7 @@ internal import Backend
 internal import BaseText
 internal import FeatureAPI
 internal import HTTPAPI
+internal import Idioms
 internal import Model
 internal import OIDCPlan
 internal import Raft
@@ -23,7 +24,7 @@ struct ClientSecrets: Equatable, Sendable {
     }
 
     init(joined: Secret?) {
-        let lines: [Secret] = (joined?.text ?? "").split(separator: "\n", omittingEmptySubsequences: false)
+        let lines: [Secret] = (joined?.text ?? "").parts(between: "\n")
             .map { Secret(String($0)) }
         self.init(browser: lines.first, device: lines.dropFirst().first)
     }

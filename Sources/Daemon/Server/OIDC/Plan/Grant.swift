@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 package import FeatureAPI
+internal import Idioms
 package import Model
 
 /// The access that a verified OIDC token is given.
@@ -123,7 +124,7 @@ extension Grant {
 
     /// Whether the whole text matches. `*` matches any text, also an empty one.
     package static func matches(_ text: String, pattern: String) -> Bool {
-        let parts: [ArraySlice<UInt8>] = Array(pattern.utf8).split(separator: 42, omittingEmptySubsequences: false)
+        let parts: [ArraySlice<UInt8>] = Array(pattern.utf8).parts(between: 42)
         var rest: ArraySlice<UInt8> = Array(text.utf8)[...]
         guard parts.count > 1, let last: ArraySlice<UInt8> = parts.last else { return rest == parts[0] }
         guard rest.starts(with: parts[0]) else { return false }

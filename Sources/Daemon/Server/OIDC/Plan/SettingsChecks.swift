@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import FeatureAPI
+internal import Idioms
 package import Model
 
 extension OIDCProvider {
@@ -136,7 +137,7 @@ extension TrustRule {
             throw Problem(.badRequest, "cannot remove permissions from the admin role", hint: "use --role operator").at(
                 "without")
         }
-        result.without = removed.isEmpty ? nil : removed
+        result.without = removed.nilIfEmpty
         result.ttl = try Problem.at("ttl", SettingsChecks.lifetime(ttl ?? "15m", hoursMax: 12))
         return result
     }
@@ -157,7 +158,7 @@ package enum SettingsChecks {
         guard let authority: String = authority(of: url) else { return false }
         if allowHttp || url.hasPrefix("https://") || authority.hasPrefix("[::1]") { return true }
         let host: Substring = authority.prefix { $0 != ":" }
-        let octets: [UInt8?] = host.split(separator: ".", omittingEmptySubsequences: false).map { UInt8($0) }
+        let octets: [UInt8?] = host.parts(between: ".").map { UInt8($0) }
         return host == "localhost" || (octets.count == 4 && octets[0] == 127 && !octets.contains(nil))
     }
 

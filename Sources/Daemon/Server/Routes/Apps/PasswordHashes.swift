@@ -28,20 +28,20 @@ enum PasswordHashes {
     /// An error names a line's number, never its content.
     static func users(in lines: SecretBytes) throws(Problem) -> [(name: String, password: [UInt8])] {
         var users: [(name: String, password: [UInt8])] = []
-        for (index, raw) in lines.bytes.split(separator: 10, omittingEmptySubsequences: false).enumerated() {
+        for (index, raw) in lines.bytes.parts(between: 10).enumerated() {
             let line: ArraySlice<UInt8> = raw.last == 13 ? raw.dropLast() : raw
             if line.isEmpty { continue }
             func fault(_ text: String) -> Problem {
                 Problem(.badRequest, "line \(index + 1) \(text)", hint: "write one NAME:PASSWORD on each line")
             }
-            let parts: [ArraySlice<UInt8>] = line.split(separator: 58, maxSplits: 1, omittingEmptySubsequences: false)
+            let parts: [ArraySlice<UInt8>] = line.parts(between: 58, maxSplits: 1)
             guard parts.count == 2, (1...passwordBytesMax).contains(parts[1].count), !parts[1].contains(0) else {
                 throw fault("needs a password of 1 to \(passwordBytesMax) bytes")
             }
             guard (1...100).contains(parts[0].count), parts[0].first != 35,
                 parts[0].allSatisfy({ $0 > 0x20 && $0 != 0x7f })
             else { throw fault("needs a user name of 1 to 100 bytes without spaces or a leading `#`") }
-            let name: String = String(decoding: parts[0], as: UTF8.self)
+            let name: String = String(utf8: parts[0])
             guard !users.contains(where: { $0.name == name }) else { throw fault("repeats a user name") }
             guard users.count < usersMax else { throw fault("exceeds the limit of \(usersMax) users") }
             users.append((name, Array(parts[1])))

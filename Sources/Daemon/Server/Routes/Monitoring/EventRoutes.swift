@@ -5,6 +5,7 @@ package import Backend
 package import ClusterAdmin
 package import HTTPAPI
 internal import HTTPTypes
+internal import Idioms
 internal import Model
 package import Telemetry
 package import VolumeData
@@ -78,7 +79,7 @@ extension APIRequest {
     func eventFilter() throws(Problem) -> EventFilter {
         var filter = EventFilter(kinds: nil, namespace: try namespaceFilter())
         guard let text = query["kind"] else { return filter }
-        let kinds = text.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+        let kinds = text.parts(between: ",").map(String.init)
         if let unknown = kinds.first(where: { !EventView.kinds.contains($0) }) {
             throw Problem(
                 .badRequest, "unknown event kind \(Validation.shown(unknown))",

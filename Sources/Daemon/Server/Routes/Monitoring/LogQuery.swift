@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HTTPAPI
+internal import Idioms
 internal import Logs
 internal import Model
 
@@ -43,7 +44,7 @@ extension APIRequest {
         var selection = LogSelection(namespace: try namespaceFilter(), targets: [])
         // What is there and empty is a mistake, and not every app.
         func list(_ name: String) -> [Substring] {
-            query[name]?.split(separator: ",", omittingEmptySubsequences: false) ?? []
+            query[name]?.parts(between: ",") ?? []
         }
         for text in list("target") { selection.targets.append(try .init(text)) }
         for text in list("task") {

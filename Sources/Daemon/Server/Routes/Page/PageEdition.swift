@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Crypto
+internal import Idioms
 internal import Model
 internal import PageFiles
 
@@ -22,7 +23,7 @@ struct PageEdition: Sendable {
 
     init(_ sources: [String: [UInt8]]) {
         var hash = SHA256()
-        for (name, bytes) in sources.sorted(by: { $0.key < $1.key }) {
+        for (name, bytes) in sources.sorted(on: \.key) {
             hash.update(data: Array("\(name) \(bytes.count)\n".utf8))
             hash.update(data: bytes)
         }
@@ -41,7 +42,7 @@ struct PageEdition: Sendable {
     /// The first file, which has all modules asked for at once, and not each when another one that has come names it.
     private static func first(_ bytes: [UInt8], of files: [String: [UInt8]], edition: String) -> [UInt8] {
         var lines: [Substring] = []
-        for line in String(decoding: bytes, as: UTF8.self).split(separator: "\n", omittingEmptySubsequences: false) {
+        for line in String(utf8: bytes).parts(between: "\n") {
             if line == "</head>" {
                 lines += modules(from: "main.js", in: files).dropFirst()
                     .map { "<link rel=\"modulepreload\" href=\"/page/\($0)\">" }
@@ -59,7 +60,7 @@ struct PageEdition: Sendable {
             for line in (files[found[next]] ?? []).split(separator: UInt8(ascii: "\n"))
             where line.starts(with: "import ".utf8) {
                 // import { draw, h } from '../base/dom.js';
-                let parts = String(decoding: line, as: UTF8.self).split(separator: "'")
+                let parts = String(utf8: line).split(separator: "'")
                 guard parts.count == 3, parts[1].hasPrefix(".") else { continue }
                 let module = resolve(parts[1], from: found[next])
                 if !found.contains(module) { found.append(module) }

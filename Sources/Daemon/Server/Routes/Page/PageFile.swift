@@ -4,6 +4,7 @@ internal import Crypto
 internal import FoundationEssentials
 internal import HTTPAPI
 internal import HTTPTypes
+internal import Idioms
 internal import Model
 internal import NIOCore
 internal import PageFiles
@@ -47,7 +48,7 @@ struct PageFile: Sendable {
         // The edition does not cover the libraries, so browsers must revalidate them.
         if let library = libraryNumbers[name] { return libraries[library].reply(to: headers) }
         guard let folder, !folder.isEmpty else { return all[name]?.reply(to: headers, edition: edition) }
-        guard isAsset(name), let data = FileManager.default.contents(atPath: "\(folder)/\(name)") else {
+        guard isAsset(name), let data = fileContents("\(folder)/\(name)") else {
             return all[name]?.reply(to: headers)
         }
         return PageFile(name, Array(data)).reply(to: headers)

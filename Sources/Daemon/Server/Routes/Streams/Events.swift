@@ -69,7 +69,7 @@ struct Events: Sendable {
             var views: [EventView] = events.map { event in
                 EventView(
                     index: event.index, sub: event.sub, kind: event.kind.rawValue,
-                    namespace: event.namespace.isEmpty ? nil : event.namespace, name: event.name,
+                    namespace: event.namespace.nilIfEmpty, name: event.name,
                     change: EventView.Change(rawValue: event.change.rawValue) ?? .updated, version: event.version,
                     type: steps[event].map { Self.word(for: $0) })
             }

@@ -64,7 +64,7 @@ struct DataCopy: Sendable {
                 _ = send(stream, bytes, bytes.count, Int32(MSG_NOSIGNAL))
             },
             errorOutput: { bytes in
-                for line in String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline) {
+                for line in String(utf8: bytes).split(whereSeparator: \.isNewline) {
                     if line.hasPrefix("rsync") { faults.add(Array("\(line)\n".utf8)) } else { errors(line) }
                 }
             })

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 internal import Compose
+internal import Idioms
 
 /// A container of the old server, as `docker inspect` prints it.
 struct DockerContainer: Sendable {
@@ -48,7 +49,7 @@ struct DockerContainer: Sendable {
             return Mount(
                 source: Source(name: kind == "bind" ? PathText.clean(source) : source),
                 target: PathText.clean(mount["Destination"]?.text ?? ""), isWritable: mount["RW"] == true)
-        }.sorted { $0.target < $1.target }
+        }.sorted(on: \.target)
     }
 
     /// The published ports; `port` is as in `80/tcp`, and the other texts may be empty.
@@ -62,7 +63,7 @@ struct DockerContainer: Sendable {
 extension JSONValue {
     /// Those of an object, sorted by key.
     var members: [(key: String, value: JSONValue)] {
-        if case .object(let members) = self { members.sorted { $0.key < $1.key } } else { [] }
+        if case .object(let members) = self { members.sorted(on: \.key) } else { [] }
     }
 }
 
@@ -70,7 +71,7 @@ extension [String] {
     /// The values of lines such as `NAME=VALUE`.
     var variables: [String: String] {
         let pairs: [[Substring.UTF8View]] = map {
-            $0.utf8.split(separator: 61, maxSplits: 1, omittingEmptySubsequences: false)
+            $0.utf8.parts(between: 61, maxSplits: 1)
         }
         return Dictionary(pairs.filter { $0.count == 2 }.map { (String(Substring($0[0])), String(Substring($0[1]))) }) {
             $1

@@ -62,7 +62,7 @@ struct DockerServer: Sendable {
         guard let list = JSONValue(parsing: text)?.array else {
             throw CLIError(.general, "cannot list the containers of \(destination)", hint: "run `docker ps` there")
         }
-        return list.map(DockerContainer.init).sorted { $0.name < $1.name }
+        return list.map(DockerContainer.init).sorted(on: \.name)
     }
 
     /// Loads `CopyTools` into Docker.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 internal import Compose
+internal import Idioms
 internal import Model
 internal import Projects
 
@@ -48,9 +49,7 @@ struct MovePlan: Sendable {
     /// The volumes and paths that `addMounts` needs to know.
     static func sources(of containers: [DockerContainer]) -> [Source] {
         let all: Set<Source> = Set(containers.flatMap(\.mounts).map(\.source))
-        return all.filter { !isNodes($0) && !serverPaths.contains($0.name) }.sorted {
-            $0.name < $1.name
-        }
+        return all.filter { !isNodes($0) && !serverPaths.contains($0.name) }.sorted(on: \.name)
     }
 
     /// - Parameter running: the IDs of the containers that ran before the switch.
@@ -161,7 +160,7 @@ struct MovePlan: Sendable {
             }
             let isStatic: Bool = writers.allSatisfy { content.isText && content.modified.description < $0.startedAt }
             return source.isPath && !(content.isSmall && isStatic) && !Self.zonePaths.contains(source.name)
-        }.keys.sorted { $0.name < $1.name }
+        }.keys.sorted(on: \.name)
         for source in data where !containers.flatMap(\.mounts).contains(where: { $0.source == source && $0.isWritable })
         {
             changes.append(
@@ -345,6 +344,6 @@ struct MovePlan: Sendable {
                 depths[service.name] = service.dependencies.map { 1 + (depths[$0.service] ?? 0) }.max() ?? 0
             }
         }
-        return Dictionary(grouping: containers) { depths[$0.service] ?? 0 }.sorted { $0.key < $1.key }.map(\.value)
+        return Dictionary(grouping: containers) { depths[$0.service] ?? 0 }.sorted(on: \.key).map(\.value)
     }
 }

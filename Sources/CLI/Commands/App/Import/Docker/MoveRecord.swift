@@ -88,7 +88,7 @@ struct MoveRecord: Sendable {
     }
 
     private func writing(_ notes: Notes) throws -> String {
-        "own; put notes \(String(decoding: try JSON.encodeExact(notes), as: UTF8.self).singleQuoted)\n"
+        "own; put notes \(String(utf8: try JSON.encodeExact(notes)).singleQuoted)\n"
     }
 
     /// Whether the app may run. The phase `stopped` ends here, so that a late `commit` has no effect.

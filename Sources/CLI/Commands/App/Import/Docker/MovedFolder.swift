@@ -72,7 +72,7 @@ struct MovedFolder: Sendable {
         )
         let others: [String] = project.origin.variableFiles.map(local).filter { $0 != "\(path)/.env" }
         var text: [UInt8] = Self.original("\(path)/.env") + Self.heading.utf8 + others.flatMap(Self.original)
-        for (name, value) in added.sorted(by: { $0.key < $1.key }) {
+        for (name, value) in added.sorted(on: \.key) {
             let escaped: String = ["\\", "\"", "$"].reduce(value) { $0.replacingBytes($1, with: "\\\($1)") }
             text += "\(name)=\"\(escaped)\"\n".utf8
         }

@@ -79,7 +79,7 @@ struct ProjectMove: Sendable {
         (notes.volumes, notes.wasLive) = (notes.volumes.union(prepared.volumes), false)
         if notes.since == nil { notes.since = Int64(try await server.run("printf %s $(date +%s)")).map { $0 - 1 } }
         try await record.write(notes)
-        for (name, id) in prepared.images.sorted(by: { $0.key < $1.key }) { try await copyImage(id, as: name) }
+        for (name, id) in prepared.images.sorted(on: \.key) { try await copyImage(id, as: name) }
         guard !prepared.places.isEmpty else {
             if isLast { try await record.whileStopped(prepared.plan.waves, notes) {} }
             return

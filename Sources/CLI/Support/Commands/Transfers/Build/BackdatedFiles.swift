@@ -2,6 +2,7 @@
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc
+internal import Idioms
 
 /// BuildKit keeps its copy of a file whose size and modification time are unchanged. After `cp -p`, `tar` or `mv`, such a file
 /// can have other content, and only the time of its inode shows that.
@@ -13,7 +14,7 @@ enum BackdatedFiles {
     static func lastChange(in build: ImageBuild) -> Double {
         let skipped: Set<String> = ignoredNames(build.ignoreText ?? "")
         var pending: [String] = build.directories.flatMap { directory in
-            names(in: directory).filter { $0 != ".git" && (directory != build.context || !skipped.contains($0)) }
+            directoryEntries(directory).filter { $0 != ".git" && (directory != build.context || !skipped.contains($0)) }
                 .map { "\(directory)/\($0)" }
         }
         var last: Double = 0
@@ -22,7 +23,7 @@ enum BackdatedFiles {
             guard lstat(path, &info) == 0 else { continue }
             let changed: Double = nanoseconds(info.st_ctim)
             if abs(changed - nanoseconds(info.st_mtim)) > toleranceNanoseconds { last = max(last, changed) }
-            if info.st_mode & S_IFMT == S_IFDIR { pending += names(in: path).map { "\(path)/\($0)" } }
+            if info.st_mode & S_IFMT == S_IFDIR { pending += directoryEntries(path).map { "\(path)/\($0)" } }
         }
         return last
     }
@@ -33,10 +34,6 @@ enum BackdatedFiles {
         let exceptions: [Substring] = lines.filter { $0.hasPrefix("!") }
         let names: [String] = lines.map { $0.trimmingPrefix("**").split(separator: "/").joined(separator: "/") }
         return Set(names.filter { name in !exceptions.contains { $0.contains(name) || $0.hasPrefix("!*") } })
-    }
-
-    private static func names(in directory: String) -> [String] {
-        (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
     }
 
     private static func nanoseconds(_ time: timespec) -> Double { Double(time.tv_sec) * 1e9 + Double(time.tv_nsec) }

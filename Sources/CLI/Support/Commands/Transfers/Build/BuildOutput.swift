@@ -20,7 +20,7 @@ final class BuildOutput: Sendable {
             for byte in bytes {
                 if byte != 10 { line.append(byte) }
                 guard byte == 10 || line.count >= 1 << 16, !line.isEmpty else { continue }
-                let text: String = String(decoding: line, as: UTF8.self).onTerminal(usesColor: false)
+                let text: String = String(utf8: line).onTerminal(usesColor: false)
                 terminal.writeError(Array("\(text)\n".utf8))
                 line = []
             }

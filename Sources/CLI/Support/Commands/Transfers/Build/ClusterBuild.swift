@@ -77,7 +77,7 @@ struct ClusterBuild {
     }
 
     private func text(at path: String) -> String? {
-        (try? terminal.readFile(InputSource(argument: path))).map { String(decoding: $0, as: UTF8.self) }
+        (try? terminal.readFile(InputSource(argument: path))).map { String(utf8: $0) }
     }
 
     /// Adds the Dockerfile, its ignore file, the values of bare arguments, and logins.
@@ -121,7 +121,7 @@ struct ClusterBuild {
             let directory: Int32 = open(folder.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
             guard directory >= 0 else {
                 throw CLIError(
-                    .general, "cannot read the build context `\(folder.path)`: \(String(cString: strerror(errno)))",
+                    .general, "cannot read the build context `\(folder.path)`: \(errorText(errno))",
                     hint: "specify a directory")
             }
             defer { close(directory) }

@@ -111,8 +111,8 @@ extension ImageBuild {
             // Reading a pipe would leave nothing for the builder.
             var info = stat()
             guard stat(path, &info) == 0, info.st_mode & S_IFMT == S_IFREG else { return false }
-            let bytes = FileManager.default.contents(atPath: path) ?? Data()
-            return Dockerfile.hasUncacheableStep(String(decoding: bytes, as: UTF8.self))
+            let bytes = fileContents(path) ?? Data()
+            return Dockerfile.hasUncacheableStep(String(utf8: bytes))
         }
     }
 

@@ -109,8 +109,8 @@ package struct ImageChanges: Hashable, Encodable, Sendable {
 
     /// `80`, `53/udp` or `8000-8010`, each port with its protocol.
     private static func portNames(_ text: String, _ line: String) throws(CLIError) -> [String] {
-        let parts = text.split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
-        let ends = parts[0].split(separator: "-", omittingEmptySubsequences: false).map { UInt16($0) ?? 0 }
+        let parts = text.parts(between: "/").map { String($0) }
+        let ends = parts[0].parts(between: "-").map { UInt16($0) ?? 0 }
         let kind = parts.count > 1 ? parts[1].lowercased() : "tcp"
         guard parts.count <= 2, ["tcp", "udp", "sctp"].contains(kind), ends.count <= 2, let first = ends.first,
             let last = ends.last, first > 0, first <= last

@@ -34,7 +34,7 @@ package final class NamelessFile: Sendable {
 
     static func fault(_ number: Int32) -> CLIError {
         CLIError(
-            .general, "cannot assemble the image: \(String(cString: strerror(number)))",
+            .general, "cannot assemble the image: \(errorText(number))",
             hint: "use a temporary directory with enough disk space, such as TMPDIR=/var/tmp")
     }
 }

@@ -13,10 +13,10 @@ package struct TemporaryFile: Sendable {
         var template = Array("\(parent)/hivemind-\(name)-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
             throw CLIError(
-                .general, "cannot create a temporary directory in `\(parent)`: \(String(cString: strerror(errno)))",
+                .general, "cannot create a temporary directory in `\(parent)`: \(errorText(errno))",
                 hint: "use another directory, such as TMPDIR=/var/tmp")
         }
-        directory = String(decoding: template.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+        directory = String(utf8: template.dropLast().map { UInt8(truncatingIfNeeded: $0) })
     }
 
     package func remove() {

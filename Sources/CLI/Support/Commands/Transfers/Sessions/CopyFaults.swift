@@ -13,7 +13,7 @@ package final class CopyFaults: Sendable {
     package init() {}
 
     package var add: @Sendable ([UInt8]) -> Void {
-        { bytes in self.text.withLock { $0 += String(decoding: bytes, as: UTF8.self) } }
+        { bytes in self.text.withLock { $0 += String(utf8: bytes) } }
     }
 
     /// A volume that was read completely ends its error output with this.

@@ -28,7 +28,7 @@ package final class CopyProgress: Sendable {
     package var take: @Sendable ([UInt8]) -> Void {
         { [self] bytes in
             for line in bytes.split(separator: UInt8(ascii: "\n")) {
-                guard let count = Int64(String(decoding: line, as: UTF8.self)) else {
+                guard let count = Int64(String(utf8: line)) else {
                     state.withLock { $0.result = Array(line) }
                     continue
                 }

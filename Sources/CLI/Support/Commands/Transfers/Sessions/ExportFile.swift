@@ -21,7 +21,7 @@ package enum ExportFile {
         try await terminal.wait(interrupted: "`\(path)` was not written", hint: "run the command again") {
             let target = try NewFile(path) { _, _, number in
                 CLIError(
-                    .general, "cannot write `\(path)`: \(String(cString: strerror(number)))", hint: "check the path")
+                    .general, "cannot write `\(path)`: \(errorText(number))", hint: "check the path")
             }
             defer { target.discard() }
             try await produce { try target.write($0) }

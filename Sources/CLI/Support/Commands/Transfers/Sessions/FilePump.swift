@@ -49,7 +49,7 @@ package final class FilePump: Sendable {
         var pair: [Int32] = [-1, -1]
         let root = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard root >= 0, StreamSocket.openPair(&pair) else {
-            let why = String(cString: strerror(errno))
+            let why = errorText(errno)
             if root >= 0 { close(root) }
             throw CLIError(.general, "cannot copy: \(why)")
         }
@@ -71,7 +71,7 @@ package final class FilePump: Sendable {
         guard status == 0 else {
             close(other)
             close(root)
-            throw CLIError(.general, "cannot start a thread for the copy: \(String(cString: strerror(status)))")
+            throw CLIError(.general, "cannot start a thread for the copy: \(errorText(status))")
         }
     }
 

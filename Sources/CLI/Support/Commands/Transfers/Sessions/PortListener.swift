@@ -36,7 +36,7 @@ package final class PortListener: Sendable {
             close(socket)
             throw CLIError(
                 number == EADDRINUSE ? .conflict : .general,
-                "cannot listen on \(address):\(port): \(String(cString: strerror(number)))",
+                "cannot listen on \(address):\(port): \(errorText(number))",
                 hint: "choose another local port, such as \(port == .max ? 1024 : port + 1):\(remote)")
         }
         self.socket = socket

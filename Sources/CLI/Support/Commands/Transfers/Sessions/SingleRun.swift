@@ -39,7 +39,7 @@ package struct SingleRun: Sendable {
     /// - Parameter ending: what stands before the letters that no other one has.
     package static func name(like text: String, ending: String = "") -> String {
         let last = text.split(separator: "@").first?.split(separator: "/").last ?? ""
-        let plain = last.prefix { $0 != ":" }.lowercased().map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" }
+        let plain = last.prefix { $0 != ":" }.lowercased().map { $0.isASCIIAlphanumeric() ? $0 : "-" }
         var stem = plain.drop { $0 == "-" }.prefix(30)
         while stem.last == "-" { stem.removeLast() }
         let letters = Array("bcdfghjkmnpqrstvwxz23456789")

@@ -12,7 +12,7 @@ package enum TarFile {
     package static func check(_ absolute: String, as path: String, directoryHint: String? = nil) throws(CLIError) {
         let descriptor = open(absolute, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
-            throw CLIError(.general, "cannot open `\(path)`: \(String(cString: strerror(errno)))")
+            throw CLIError(.general, "cannot open `\(path)`: \(errorText(errno))")
         }
         defer { close(descriptor) }
         var info = stat()
@@ -26,7 +26,7 @@ package enum TarFile {
         var start = [UInt8](repeating: 0, count: 512)
         let count = pread(descriptor, &start, start.count, 0)
         guard count >= 0 else {
-            throw CLIError(.general, "cannot read `\(path)`: \(String(cString: strerror(errno)))")
+            throw CLIError(.general, "cannot read `\(path)`: \(errorText(errno))")
         }
         if let fault = foreignPacking(start, path) { throw fault }
         do throws(ArchiveError) { try TarReader.check(start: Array(start.prefix(count))) } catch {

@@ -153,7 +153,7 @@ struct UpdateRun: Sendable {
         let release: Int = try await deploy(changed, with: digests, as: owner)
         for index in group {
             snapshot.services[index].record.release = release
-            snapshot.services[index].record.routes = routes.isEmpty ? nil : routes
+            snapshot.services[index].record.routes = routes.nilIfEmpty
         }
         hasDeployed = true
     }

@@ -67,7 +67,7 @@ extension HelmRelease {
     ///   - declared: the objects of the request's new revision.
     ///   - author: the limits of that revision.
     mutating func attributeObjects(before: [HelmObject], declared: [HelmObject], author: CallerLimits) {
-        let known = Dictionary(before.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+        let known = Dictionary(keepingFirst: before.map { ($0.id, $0) })
         let ids: Set<String> = Set(declared.map(\.id))
         for (index, object) in objects.enumerated() {
             // An object that loses `keep` is newly listed for deletion.

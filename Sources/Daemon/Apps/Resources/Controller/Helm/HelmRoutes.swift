@@ -103,7 +103,7 @@ package enum HelmRoutes {
                 "the manifest and values of release `\(key.name)` are larger than \(HelmRecords.contentBytesMax >> 10) KiB",
                 hint: "split the chart, or move large files into an image")
         }
-        let text: Secret = Secret(String(decoding: content, as: UTF8.self))
+        let text: Secret = Secret(String(utf8: content))
         let sealed: String? = content.isEmpty ? nil : try await records.backend.seal.seal(text)
         return try await records.change(key, sealed: sealed) { release in
             try release.permit(request.caller)

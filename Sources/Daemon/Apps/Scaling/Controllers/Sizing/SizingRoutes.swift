@@ -71,7 +71,7 @@ package enum SizingRoutes {
         }
         var rule: AutosizeRule = given
         rule.service = nil
-        let text: String = String(decoding: try JSON.encode(rule), as: UTF8.self)
+        let text: String = String(utf8: try JSON.encode(rule))
         try await backend.write(
             .changeServiceSize(ChangeServiceSize(app: key, service: service.name, step: .setRule(rule: text))))
         let all: [SizedService] = try await backend.state.read { try SizedService.all(of: key, $0) }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
 internal import Glibc
+internal import Idioms
 package import Model
 internal import Programs
 
@@ -55,7 +56,7 @@ package struct Freezer: Hashable, Sendable {
 
     /// A cgroup can disappear at any moment.
     private static func children(of path: String) -> [String] {
-        (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
+        directoryEntries(path)
     }
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Idioms
 package import Model
 
 /// A log line that reports an error of a known kind, in the words of the C library, shells and common runtimes.
@@ -77,7 +78,7 @@ package struct LoggedError: Hashable, Sendable {
             } ?? false
         let found: (Kind, Range<Int>)? = Self.match(lower)
         guard found != nil || isShell else { return nil }
-        (line, lowercased, self.at) = (text, String(decoding: lower, as: UTF8.self), at)
+        (line, lowercased, self.at) = (text, String(utf8: lower), at)
         let words: [Word] = Word.all(in: bytes)
         guard let (kind, range) = found else {
             // `${NAME:?text}` prints any text.
@@ -182,7 +183,7 @@ package struct LoggedError: Hashable, Sendable {
         static func all(in bytes: [UInt8]) -> [Word] {
             bytes.split { !isLetter($0) && !(45...57).contains($0) && $0 != 95 && $0 != 43 }.map { run in
                 let kept: ArraySlice<UInt8> = run.count > 2 && run.last == 46 ? run.dropLast() : run
-                return Word(text: String(decoding: kept, as: UTF8.self), range: kept.indices)
+                return Word(text: String(utf8: kept), range: kept.indices)
             }
         }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import BaseText
+internal import Idioms
 internal import Model
 internal import Store
 internal import TaskInspection
@@ -17,7 +18,7 @@ enum UnexpandedVariableRule {
         let lines: [String] = task.facts.log(of: task.row).suffix(5).map(\.text)
         // Each name costs a search of the command, which can have megabytes. So the names come from the log.
         let pieces: [Substring] = lines.flatMap { (line: String) -> [Substring] in
-            Array(line.split(separator: "$", omittingEmptySubsequences: false).dropFirst())
+            Array(line.parts(between: "$").dropFirst())
         }
         let names: [String] = pieces.suffix(namesMax).map { (piece: Substring) -> String in
             let rest: Substring = piece.drop { $0 == "{" }

@@ -73,7 +73,7 @@ package struct DockerRequest: Sendable {
             try await bodyShare.grow(to: bytes.count, of: head.bodyBytes.map { Int($0) } ?? Self.jsonBytesMax)
         }
         try await bodyShare.admit(bytes, isJSON: true)
-        switch bytes.isEmpty ? JSONValue.null : JSONValue(parsing: String(decoding: bytes, as: UTF8.self)) {
+        switch bytes.isEmpty ? JSONValue.null : JSONValue(parsing: String(utf8: bytes)) {
         case .null?: return [:]
         case .object(let members)?: return .object(members)
         default: throw DockerError(400, "invalid JSON: the request body must be one JSON object")

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Idioms
 internal import Model
 
 /// The request line and the headers.
@@ -71,7 +72,7 @@ extension String {
     package func halves(at separator: Unicode.Scalar) -> (String, String?) {
         guard let index = utf8.firstIndex(of: UInt8(ascii: separator)) else { return (self, nil) }
         return (
-            String(decoding: utf8[..<index], as: UTF8.self), String(decoding: utf8[index...].dropFirst(), as: UTF8.self)
+            String(utf8: utf8[..<index]), String(utf8: utf8[index...].dropFirst())
         )
     }
 }

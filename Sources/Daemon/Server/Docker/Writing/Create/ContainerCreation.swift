@@ -106,7 +106,7 @@ final class ContainerCreation: Sendable {
         deploy.pull = [key.name: .never]
         var missing: [String] = []
         for case .hostPath(let path, let creates) in mounts.map(\.preparation)
-        where !FileManager.default.fileExists(atPath: path) {
+        where !pathExists(path) {
             guard creates else { throw DockerError(400, "bind source path does not exist: \(path)") }
             missing.append(path)
         }
@@ -221,7 +221,7 @@ final class ContainerCreation: Sendable {
             let first: String = try networks.find(mode).id
             if try !endpoints.keys.contains(where: { try networks.find($0).id == first }) { endpoints[mode] = .null }
         }
-        for (name, settings) in endpoints.sorted(by: { $0.key < $1.key }) {
+        for (name, settings) in endpoints.sorted(on: \.key) {
             try networks.connect(&draft.own, in: request.namespace, to: name, try networking.child(settings, name))
         }
         draft.spec.confined = networks.confines(draft.own, in: request.namespace)

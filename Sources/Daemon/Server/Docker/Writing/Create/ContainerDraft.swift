@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 internal import DockerReading
+internal import Idioms
 internal import Model
 
 /// Translates the body of `POST /containers/create` into a service. It is pure: volumes, networks and free ports are chosen later.
@@ -90,7 +91,7 @@ struct ContainerDraft {
     private mutating func readProcess() throws {
         let entrypoint: [String]? = try config.texts("Entrypoint")
         spec.entrypoint = entrypoint == [""] ? [] : entrypoint
-        spec.command = try config.texts("Cmd").flatMap { $0.isEmpty ? nil : $0 }
+        spec.command = try config.texts("Cmd")?.nilIfEmpty
         if entrypoint == [], spec.command == nil { spec.command = image["Cmd"]?.textList }
         let first: [String] = spec.entrypoint ?? (image["Entrypoint"]?.textList ?? []) + (image["Cmd"]?.textList ?? [])
         guard !(first + (spec.command ?? [])).isEmpty else { throw DockerError(400, "no command specified") }
@@ -143,7 +144,7 @@ struct ContainerDraft {
         }
         func milliseconds(_ name: String) throws -> Int64? { try number(name).map { $0 / 1_000_000 } }
         let test: [String] =
-            try given.texts("Test").flatMap { $0.isEmpty ? nil : $0 } ?? inherited?["Test"]?.textList ?? []
+            try given.texts("Test")?.nilIfEmpty ?? inherited?["Test"]?.textList ?? []
         var check: HealthCheck = HealthCheck(
             .disabled, intervalMilliseconds: max(100, try milliseconds("Interval") ?? 30_000),
             timeoutMilliseconds: max(10, try milliseconds("Timeout") ?? 30_000),

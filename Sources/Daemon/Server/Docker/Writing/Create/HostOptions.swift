@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 internal import DockerReading
+internal import Idioms
 internal import Model
 
 // The members of `HostConfig`, except mounts, ports and networks.
@@ -29,8 +30,8 @@ extension ContainerDraft {
             if host.value[name] == "host" { shared.append(namespace) }
             host.accept(name, among: ["private", "shareable", "host"])
         }
-        options.hostNamespaces = shared.isEmpty ? nil : shared
-        options.deviceCgroupRules = try host.texts("DeviceCgroupRules").flatMap { $0.isEmpty ? nil : $0 }
+        options.hostNamespaces = shared.nilIfEmpty
+        options.deviceCgroupRules = try host.texts("DeviceCgroupRules")?.nilIfEmpty
         options.oomScoreAdjustment = try host.integer("OomScoreAdj").flatMap { $0 == 0 ? nil : Int($0) }
         options.cpuShares = try host.positive("CpuShares").map { Int(min(max($0, 2), 262_144)) }
         options.cpuset = try host.text("CpusetCpus")
@@ -104,8 +105,8 @@ extension ContainerDraft {
     }
 
     mutating func readResolver() throws {
-        options.dns = try host.texts("Dns").flatMap { $0.isEmpty ? nil : $0 }
-        options.dnsSearch = try host.texts("DnsSearch").flatMap { $0.isEmpty ? nil : $0 }
+        options.dns = try host.texts("Dns")?.nilIfEmpty
+        options.dnsSearch = try host.texts("DnsSearch")?.nilIfEmpty
         let words: [String] = try host.texts("DnsOptions") ?? []
         // As in Docker, the names of a network come before the search domains.
         options.dnsOptions = words.contains { $0.hasPrefix("ndots:") } ? words : words + ["ndots:0"]

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 internal import DockerReading
+internal import Idioms
 internal import Model
 
 /// A mount of a new container, whose source may have to be created.
@@ -38,7 +39,7 @@ struct MountDraft {
     static func all(in host: RequestFields, notes: inout [String]) throws -> [MountDraft] {
         var mounts: [MountDraft] = try (host.texts("Binds") ?? []).map { try parse(bind: $0) }
         mounts += try host.objects("Mounts").map(parse(mount:))
-        for (target, options) in try host.textMap("Tmpfs").sorted(by: { $0.key < $1.key }) {
+        for (target, options) in try host.textMap("Tmpfs").sorted(on: \.key) {
             mounts.append(try parse(tmpfs: options, at: target, &notes))
         }
         return mounts
@@ -46,7 +47,7 @@ struct MountDraft {
 
     /// `[SOURCE:]TARGET[:OPTIONS]`
     private static func parse(bind text: String) throws -> MountDraft {
-        let parts: [String] = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+        let parts: [String] = text.parts(between: ":").map(String.init)
         guard parts.count <= 3, !parts.contains("") else {
             throw DockerError(400, "invalid volume specification \(Validation.shown(text)): use SOURCE:TARGET[:ro]")
         }

@@ -106,6 +106,6 @@ package struct DockerService: Service {
         guard status != 0 else { return }
         log.warning(
             "cannot restore the Docker socket of a container; restart its app",
-            metadata: ["app": "\(row.app)", "task": "\(row.id)", "error": "\(String(cString: strerror(status)))"])
+            metadata: ["app": "\(row.app)", "task": "\(row.id)", "error": "\(errorText(status))"])
     }
 }

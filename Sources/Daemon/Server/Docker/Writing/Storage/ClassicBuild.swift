@@ -97,7 +97,7 @@ struct ClassicBuild: Sendable {
         // The header is JSON in the URL alphabet of Base64.
         let header: String = (request.header("X-Registry-Config") ?? "").replacingBytes("-", with: "+")
             .replacingBytes("_", with: "/")
-        let logins: String = String(decoding: Data(base64Encoded: header) ?? Data(), as: UTF8.self)
+        let logins: String = String(utf8: Data(base64Encoded: header) ?? Data())
         for (server, login) in JSONValue(parsing: logins)?.members ?? [:] {
             guard let username = login["username"]?.text, let password = login["password"]?.text else { continue }
             build.logins[RegistryName.canonical(RegistryName.host(of: server))] = RegistryLogin(

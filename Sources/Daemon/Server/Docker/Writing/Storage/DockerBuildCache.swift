@@ -28,7 +28,7 @@ struct DockerBuildCache: Sendable {
         let isSelected = try Self.selection(of: request)
         // API 1.48 renamed `keep-storage`.
         let limits = try ["keep-storage", "reserved-space", "max-used-space"].compactMap(request.integer)
-        let entries = visible(to: request).sorted { $0.lastUse < $1.lastUse }
+        let entries = visible(to: request).sorted(on: \.lastUse)
         let sizes = await caches.sizes(of: entries)
         let keptBytes = Int64(limits.max() ?? 0)
         let totalBytes = sizes.values.reduce(0, +)

@@ -19,9 +19,7 @@ package struct DockerVolumes: Sendable {
     package init(_ catalog: ContainerCatalog) { self.catalog = catalog }
 
     func all(_ request: DockerRequest) async throws -> [DockerVolume] {
-        try await catalog.snapshot().volumes.values.filter { request.isVisible($0.key.namespace) }.sorted {
-            $0.key < $1.key
-        }
+        try await catalog.snapshot().volumes.values.filter { request.isVisible($0.key.namespace) }.sorted(on: \.key)
     }
 
     package func find(_ name: String, _ request: DockerRequest) async throws -> DockerVolume {
@@ -93,7 +91,7 @@ package struct DockerVolumes: Sendable {
 
     private static func check(_ name: String) throws {
         guard (1...255).contains(name.utf8.count), name.first?.isPunctuation == false,
-            name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "_.-".contains($0)) })
+            name.allSatisfy({ $0.isASCIIAlphanumeric(or: "_.-") })
         else { throw DockerError(400, "invalid volume name \(Validation.shown(name)): use [a-zA-Z0-9][a-zA-Z0-9_.-]*") }
     }
 

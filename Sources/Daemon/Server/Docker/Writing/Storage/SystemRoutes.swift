@@ -42,7 +42,7 @@ struct SystemRoutes: Sendable {
         var name: utsname = utsname()
         uname(&name)
         func text(_ bytes: UnsafeRawBufferPointer) -> String {
-            String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
+            String(utf8: bytes.prefix { $0 != 0 })
         }
         return (withUnsafeBytes(of: name.release, text), withUnsafeBytes(of: name.machine, text))
     }()

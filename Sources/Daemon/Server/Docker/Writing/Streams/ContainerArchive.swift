@@ -167,7 +167,7 @@ struct ContainerArchive: Sendable {
             guard block.isExtension else { break }
             rest = rest.dropFirst(Int(block.size) + TarBlock.padding(block.size))
         }
-        return String(decoding: rest.prefix(Int(source.entry.sizeBytes)), as: UTF8.self)
+        return String(utf8: rest.prefix(Int(source.entry.sizeBytes)))
     }
 
     /// A worker decompresses the archive into a socket, so it needs no second file.
@@ -320,7 +320,7 @@ struct ContainerArchive: Sendable {
         switch try await session.read() {
         case .output(let bytes): return bytes
         case .errorOutput(let bytes):
-            let text: String = String(decoding: bytes.dropLast(), as: UTF8.self)
+            let text: String = String(utf8: bytes.dropLast())
             throw DockerError(text.lowercased().contains("read-only") ? 403 : 400, text)
         case .ended(code: 0), nil: return nil
         case .ended: throw DockerError(500, "the copy has failed")

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DockerReading
+internal import Idioms
 internal import Model
 
 /// Finds the key sequence that detaches a client from a terminal.
@@ -10,7 +11,7 @@ struct DetachKeys: Sendable {
 
     /// - Parameter text: such as `ctrl-p,ctrl-q`, which is the default.
     init(_ text: String?) throws {
-        sequence = try (text ?? "ctrl-p,ctrl-q").split(separator: ",", omittingEmptySubsequences: false).map { key in
+        sequence = try (text ?? "ctrl-p,ctrl-q").parts(between: ",").map { key in
             if key.utf8.count == 1, let byte = key.utf8.first { return byte }
             guard key.hasPrefix("ctrl-"), key.utf8.count == 6, let byte = key.utf8.last, (64...122).contains(byte)
             else {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Archive
 internal import DockerReading
+internal import Idioms
 internal import Model
 
 /// Gives all members of an uncompressed tar stream one owner, for `docker cp -a`. The stream must have passed `TarReader.survey`.
@@ -19,7 +20,7 @@ struct OwnerRewriter: Sendable {
     init(user: String, passwd: String, groups: String) throws {
         func entry(_ name: String, in file: String) -> [Substring]? {
             let rows: [[Substring]] = file.split(separator: "\n").map {
-                $0.split(separator: ":", omittingEmptySubsequences: false)
+                $0.parts(between: ":")
             }
             return rows.first { $0.count >= 4 && ($0[0] == name || $0[2] == name) }
         }
