@@ -20,7 +20,7 @@ extension Client {
                 let reply: APIReply = try await send(request(read.description, parameters))
                 current = try decode(reply).value as Current
                 condition["If-Match"] = reply.headers["etag"]
-            } catch let error as CLIError where error.exit == .notFound {
+            } catch  where error.hasExit(.notFound) {
                 condition["If-None-Match"] = "*"
             }
             let body: APIRequest.Body = try .json(try await change(current))

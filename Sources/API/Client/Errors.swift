@@ -85,3 +85,8 @@ extension CLIError {
         }
     }
 }
+
+extension Error {
+    /// Whether this is a `CLIError` with one of the exit statuses.
+    package func hasExit(_ exits: CLIExitStatus...) -> Bool { exits.contains { $0 == (self as? CLIError)?.exit } }
+}

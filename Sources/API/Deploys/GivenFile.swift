@@ -28,7 +28,7 @@ extension ProjectPlan.GivenFile {
             let endpoint = kind == .secret ? SecretAPI.get.description : ConfigAPI.get.description
             _ = try await client.send(client.request(endpoint, [name]))
             return true
-        } catch let error as CLIError where error.exit == .notFound {
+        } catch  where error.hasExit(.notFound) {
             return false
         }
     }
@@ -39,7 +39,7 @@ extension ProjectPlan.GivenFile {
         do {
             let known = try await client.call(ConfigAPI.get, name)
             return !isShared && known.value.data != String(utf8: content.bytes)
-        } catch let error as CLIError where error.exit == .notFound {
+        } catch  where error.hasExit(.notFound) {
             return true
         }
     }

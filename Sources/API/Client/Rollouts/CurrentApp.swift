@@ -27,7 +27,7 @@ package struct CurrentApp: Sendable {
         let answer: Answer<AppView>
         do {
             answer = try await client.call(AppAPI.get, name)
-        } catch let error as CLIError where error.exit == .notFound {
+        } catch  where error.hasExit(.notFound) {
             return nil
         } catch let error as CLIError where error.code == Problem.Code.timeout.rawValue && retries > 0 {
             return try await find(name, client, retries: retries - 1)

@@ -107,7 +107,7 @@ package struct RolloutVerdict: Sendable {
             try await client.logs(
                 app: app, [("task", task.raw), ("tail", String(Self.tailLines))], timeout: .seconds(5)
             ) { line, _ in lines.append("  | \(line.text.printable)") }
-        } catch let error as CLIError where error.exit == .notFound {
+        } catch  where error.hasExit(.notFound) {
             // A task that never had a container has no log.
         } catch {
             let text = (error as? CLIError)?.message ?? "\(error)"

@@ -162,7 +162,7 @@ package struct RolloutWatch: Sendable {
         do {
             let view = try await stopped()
             if view.value.status != .deleting { return view }
-        } catch let error as CLIError where error.exit == .notFound {}
+        } catch  where error.hasExit(.notFound) {}
         var ended = told
         ended.value.reason = nil
         return ended
@@ -195,7 +195,7 @@ package struct RolloutWatch: Sendable {
                 let delay: String = view.value.reason.map { "; \($0.message.printable)" } ?? ""
                 progress.update([("", "\(app): \(view.value.status.rawValue), \(count) running\(delay)")])
                 return nil
-            } catch let error as CLIError where error.exit == .notFound {
+            } catch  where error.hasExit(.notFound) {
                 return true
             }
         }

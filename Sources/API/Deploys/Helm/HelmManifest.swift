@@ -45,8 +45,8 @@ package struct HelmManifest: Codable, Sendable {
 
     func cancelHooks(_ caller: ReleaseObjects) async throws {
         let cluster = limiting(caller)
-        do { try await KubeJobRuns.cancelHooks(of: plan, cluster.client, cluster.terminal) } catch let error as CLIError
-            where error.exit == .permission && content.limits != nil
+        do { try await KubeJobRuns.cancelHooks(of: plan, cluster.client, cluster.terminal) } catch
+            where error.hasExit(.permission) && content.limits != nil
         {
             // Its author could not have started such a hook either.
         }

@@ -172,5 +172,5 @@ package struct ReleaseObjects: Sendable {
 }
 
 package func ifFound<Value>(_ request: () async throws -> Value) async throws -> Value? {
-    do { return try await request() } catch let error as CLIError where error.exit == .notFound { return nil }
+    do { return try await request() } catch  where error.hasExit(.notFound) { return nil }
 }

@@ -64,7 +64,7 @@ package struct KubeHookRunner: Sendable {
             do {
                 _ = try await client.call(ConfigAPI.get, name)
                 return false
-            } catch let error as CLIError where error.exit == .notFound {}
+            } catch  where error.hasExit(.notFound) {}
         }
         for app in plan.apps {
             let current = try await CurrentApp.find(app.name, client(app.namespace))
@@ -75,7 +75,7 @@ package struct KubeHookRunner: Sendable {
             do {
                 _ = try await client(cron.namespace).call(CronAPI.get, cron.name)
                 return true
-            } catch let error as CLIError where error.exit == .notFound {}
+            } catch  where error.hasExit(.notFound) {}
         }
         guard plan.crons.isEmpty else { return false }
         let first = plan.jobs.filter { job in
@@ -134,9 +134,7 @@ package struct KubeHookRunner: Sendable {
             }
         }
         guard let (name, client) = installMark else { return }
-        do { _ = try await client.send(ConfigAPI.delete, name) } catch let error as CLIError
-            where error.exit == .notFound
-        {}
+        do { _ = try await client.send(ConfigAPI.delete, name) } catch  where error.hasExit(.notFound) {}
     }
 
     /// Files of apps keep their content until the hooks have passed, because a new version would restart those apps.
@@ -167,7 +165,7 @@ package struct KubeHookRunner: Sendable {
             "run `hivemind job logs \(id)\(output.context)` to see its output, or add --hooks none to import without hooks"
         if isRelease { return try await finish(id, name, watch, policies) }
         let ended: JobView
-        do { ended = try await watch.job(id) } catch let error as CLIError where error.exit == .timeout {
+        do { ended = try await watch.job(id) } catch  where error.hasExit(.timeout) {
             throw CLIError(
                 .timeout,
                 "\(name) did not finish within \(Format.duration(seconds: watch.timeout.components.seconds)) and keeps "
@@ -186,7 +184,7 @@ package struct KubeHookRunner: Sendable {
         let ended: JobView?
         do {
             ended = try await watch.terminal.untilInterrupted { try await watch.job(id) }
-        } catch let error as CLIError where error.exit == .timeout {
+        } catch  where error.hasExit(.timeout) {
             throw CLIError(
                 .timeout, "\(name) did not finish within \(Format.duration(seconds: watch.timeout.components.seconds))")
         }

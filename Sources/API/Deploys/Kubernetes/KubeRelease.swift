@@ -47,9 +47,7 @@ struct KubeJobRuns: Sendable {
     /// Cancels those that have not ended, and waits until they have.
     func cancel(_ terminal: any Reporter) async throws {
         for job in try await all() where !job.state.isEnded {
-            do { _ = try await client.call(JobAPI.cancel, job.id) } catch let error as CLIError
-                where error.exit == .conflict
-            {
+            do { _ = try await client.call(JobAPI.cancel, job.id) } catch  where error.hasExit(.conflict) {
                 continue
             }
             terminal.note("waiting for cancelled job `\(job.id)` to stop")
@@ -63,9 +61,7 @@ struct KubeJobRuns: Sendable {
     func delete(_ terminal: any Reporter) async throws {
         try await cancel(terminal)
         for job in try await all() {
-            do { _ = try await client.send(JobAPI.delete, job.id) } catch let error as CLIError
-                where error.exit == .notFound
-            {}
+            do { _ = try await client.send(JobAPI.delete, job.id) } catch  where error.hasExit(.notFound) {}
         }
         // A job is listed until its containers are gone. A node that is down must not hold up the release.
         let end: Duration = terminal.elapsed() + .seconds(30)

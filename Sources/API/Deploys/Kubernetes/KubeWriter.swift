@@ -129,7 +129,7 @@ package struct KubeWriter: Sendable {
             do {
                 try await finish(app, within: .exactly(min(Self.patience, wait.timeout.duration / 2)), since: started)
                 pending[index] = nil
-            } catch let error as CLIError where error.exit == .timeout {
+            } catch  where error.hasExit(.timeout) {
                 pending[index]?.isOverdue = true
                 output.note(
                     "note: app `\(app.app.name)` is not ready yet; starting \(waiter) anyway, in case it is "
@@ -162,7 +162,7 @@ package struct KubeWriter: Sendable {
         for need in plan.needs {
             do {
                 _ = try await client(need.namespace).call(SecretAPI.get, need.name)
-            } catch let error as CLIError where error.exit == .notFound {
+            } catch  where error.hasExit(.notFound) {
                 throw CLIError(
                     .notFound,
                     "secret `\(need.name)` is neither in the manifests nor in the cluster; nothing was "

@@ -55,7 +55,7 @@ package struct PsCommand: WatchableVerb {
             do {
                 _ = try await client.call(
                     AppAPI.get, name, query: [("consistency", read.consistency?.rawValue ?? "local")])
-            } catch let error as CLIError where error.exit == .notFound {
+            } catch  where error.hasExit(.notFound) {
                 // Scripts look with `compose ps -q` whether it is up.
                 let isWholeProject = targets.isEmpty && output.terminal.project != nil
                 if !isWholeProject { return try await show([name], filter, client, output) }

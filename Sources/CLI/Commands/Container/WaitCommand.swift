@@ -62,7 +62,7 @@ package struct WaitCommand: AsyncParsableCommand {
     private static func tasks(of target: TaskTarget, _ client: Client, _ terminal: Terminal) async throws -> [TaskView]
     {
         while true {
-            do { return try await target.tasks(client) } catch let error as CLIError where error.exit == .notFound {}
+            do { return try await target.tasks(client) } catch  where error.hasExit(.notFound) {}
             do {
                 var last: [String: TaskView] = [:]
                 for task in try await target.tasks(client, all: true)
@@ -111,7 +111,7 @@ private struct EndWatch {
                 let since = absentSince ?? terminal.elapsed()
                 absentSince = since
                 guard terminal.elapsed() - since < RolloutWatch.toleratedAbsence else { throw error }
-            } catch let error as CLIError where error.exit == .notFound {
+            } catch  where error.hasExit(.notFound) {
                 throw CLIError(
                     .notFound, "task `\(task.id)` of app `\(task.app)` was removed, so its exit code is not available",
                     hint: "the app was deleted; to keep exit codes, use `hivemind app stop` instead")

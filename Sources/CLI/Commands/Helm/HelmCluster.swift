@@ -94,7 +94,7 @@ struct HelmCluster: Sendable {
         output.note("stopping the unfinished \(operation.action.rawValue)")
         do {
             _ = try await client(nil).send(HelmAPI.renew, key.name, body: HelmRenew(id: operation.id, revoke: true))
-        } catch let error as CLIError where error.exit == .conflict {
+        } catch  where error.hasExit(.conflict) {
             // The operation has just ended.
         }
     }
@@ -115,8 +115,8 @@ struct HelmCluster: Sendable {
     // MARK: - What a chart sees
 
     func definitions() async throws -> [ResourceDefinition] {
-        do { return try await client(nil).call(ResourceAPI.definitions).value.items } catch let error as CLIError
-            where error.exit == .notFound || error.exit == .permission
+        do { return try await client(nil).call(ResourceAPI.definitions).value.items } catch
+            where error.hasExit(.notFound, .permission)
         {
             // Such a caller cannot create custom resources.
             return []

@@ -54,9 +54,7 @@ struct HelmStatus: AsyncParsableCommand {
         let release: HelmRelease = try await cluster.release()
         var notes: Secret?
         if !cluster.output.format.isForPrograms {
-            do { notes = try await cluster.content(release.revision).notes } catch let error as CLIError
-                where error.exit == .permission
-            {
+            do { notes = try await cluster.content(release.revision).notes } catch  where error.hasExit(.permission) {
                 cluster.output.note("note: the chart's notes may contain secrets, and this token may not read them")
             }
         }

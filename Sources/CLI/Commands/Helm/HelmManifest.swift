@@ -42,7 +42,7 @@ extension HelmManifest {
                     isSecret, namespace, name in
                     owned.contains { !$0.keep && $0.id == HelmObject(isSecret ? .secret : .config, namespace, name).id }
                 }
-            } catch let error as CLIError where error.exit == .permission && content.limits != nil {
+            } catch  where error.hasExit(.permission) && content.limits != nil {
                 // Its author could not use such objects either, and the revision must not block an admin.
             }
             whole = convert(documents)
@@ -70,7 +70,7 @@ extension HelmManifest {
         do {
             let manifest: HelmManifest = try await HelmManifest(stored: latest, cluster)
             return try await manifest.isUnguarded(latest, cluster) ? nil : manifest
-        } catch let error as CLIError where error.exit == .usage {
+        } catch  where error.hasExit(.usage) {
             // A manifest that cannot be read has started no hooks, and must not block the release.
             return nil
         }

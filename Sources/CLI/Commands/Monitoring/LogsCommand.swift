@@ -137,7 +137,7 @@ package struct LogsCommand: AsyncParsableCommand {
     private func present(_ target: TaskTarget, _ client: Client) async throws -> [TaskView] {
         do {
             return try await target.tasks(client, all: previous, isList: true)
-        } catch let error as CLIError where error.exit == .notFound && !previous {
+        } catch  where error.hasExit(.notFound) && !previous {
             let ended = try await target.tasks(client, all: true, isList: true)
             guard follow else { return ended }
             Terminal.current.note(

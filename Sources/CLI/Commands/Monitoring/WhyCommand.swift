@@ -74,7 +74,7 @@ package struct WhyCommand: AsyncParsableCommand {
         }
         guard failure.exit == .notFound, kind == "app" || kind == "node" else { throw failure }
         if self.name == nil {
-            do { return try await why("any", name) } catch let error as CLIError where error.exit == .usage {}
+            do { return try await why("any", name) } catch  where error.hasExit(.usage) {}
         }
         // Without the list the error is as true.
         let list = kind == "app" ? AppAPI.list.description : NodeAPI.list.description

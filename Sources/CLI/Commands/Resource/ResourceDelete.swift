@@ -162,7 +162,7 @@ struct Removal {
             do {
                 guard let found = try await obstacle() else { return }
                 reason = found
-            } catch let error as CLIError where error.exit == .notFound {
+            } catch  where error.hasExit(.notFound) {
                 return
             } catch let error as CLIError where error.mayPass {
                 reason = error.message

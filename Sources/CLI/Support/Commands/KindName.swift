@@ -36,7 +36,7 @@ package enum KindName {
         do {
             _ = try await client.call(AppAPI.get, name)
             return true
-        } catch let error as CLIError where error.exit == .notFound {
+        } catch  where error.hasExit(.notFound) {
             return false
         }
     }

@@ -45,7 +45,7 @@ package struct NewVersionWatch: Sendable {
         let ended: RolloutView?
         do {
             ended = try await terminal.untilInterrupted { try await watch.operation("deploy-\(version)-\(app)") }
-        } catch let error as CLIError where error.exit == .notFound {
+        } catch  where error.hasExit(.notFound) {
             return output.note("`\(app)` is stopped: it will start with the new version")
         }
         guard let ended else {

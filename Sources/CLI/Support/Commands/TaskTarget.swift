@@ -86,7 +86,7 @@ package struct TaskTarget: Hashable, Sendable {
             do {
                 let task = try await client.call(TaskAPI.get, text)
                 return [task.value]
-            } catch let error as CLIError where error.exit == .notFound {}
+            } catch  where error.hasExit(.notFound) {}
         }
         // Says whether there is such an app.
         let view: Answer<AppView>
@@ -145,7 +145,7 @@ package struct TaskTarget: Hashable, Sendable {
             // That app may have no tasks.
             let namespace: String = try await client.call(AppAPI.get, app).value.namespace
             return tasks.filter { $0.namespace == namespace }
-        } catch let error as CLIError where error.exit == .notFound {
+        } catch  where error.hasExit(.notFound) {
             guard namespaces.count > 1 else { return tasks }
             throw CLIError.usage(
                 "app `\(app)` exists in several namespaces: \(namespaces.sorted().joined(separator: ", "))",

@@ -86,9 +86,7 @@ struct SecretLinks: Sendable {
                 try await writeUnaudited(ChangeRecords([record.deletion]))
                 throw Self.notLinked(key)
             }
-            do { return try await refresh(key, record) } catch let problem as Problem
-                where problem.code == .preconditionFailed
-            {
+            do { return try await refresh(key, record) } catch  where error.hasCode(.preconditionFailed) {
                 // A user or another refresh changed the secret meanwhile, so the value that was read may be old.
                 continue
             }

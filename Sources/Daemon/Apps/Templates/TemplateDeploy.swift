@@ -146,7 +146,7 @@ struct TemplateDeploy: Sendable {
     /// A user can read what a template would do even while its registry is unreachable.
     private func plan(_ deploy: ProjectDeploy, notes: [String]) async throws -> AppPlanView {
         var plan: AppPlanView
-        do { plan = try await deploy.plan() } catch let problem as Problem where problem.code == .registryUnreachable {
+        do { plan = try await deploy.plan() } catch  where error.hasCode(.registryUnreachable) {
             var lenient: ProjectDeploy = deploy
             lenient.isStrict = false
             plan = try await lenient.plan()

@@ -71,8 +71,8 @@ package struct SharedLogins: SharedLoginReader {
         guard let link = try await find(code), link.value.proofHash == nil, let caller = link.value.caller else {
             return nil
         }
-        do { return try await begin(caller, from: address, using: link) } catch let problem as Problem
-            where problem.code == .preconditionFailed
+        do { return try await begin(caller, from: address, using: link) } catch
+            where error.hasCode(.preconditionFailed)
         {
             return nil
         }

@@ -188,7 +188,7 @@ final class ControllerLoop<C: Controller>: AnyControllerLoop {
                 failed.withLock { $0[run.key] = nil }
             } catch {
                 // Writes fail like this in every leader change, shortly before the run is cancelled.
-                fail(run.key, Reason(failure: error), isExpected: (error as? Problem)?.code == .noLeader)
+                fail(run.key, Reason(failure: error), isExpected: error.hasCode(.noLeader))
             }
         }
         if next != .done { work.memories[run.key] = run.memory }

@@ -40,3 +40,8 @@ extension Problem {
         self.init(code, reason.message, advice: reason.advice)
     }
 }
+
+extension Error {
+    /// Whether this is a `Problem` with one of the codes.
+    package func hasCode(_ codes: Problem.Code...) -> Bool { codes.contains { $0 == (self as? Problem)?.code } }
+}

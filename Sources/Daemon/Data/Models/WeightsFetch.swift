@@ -59,7 +59,7 @@ struct WeightsFetch: Sendable {
         let missing = try await lacking(files, present)
         do { try await bring(missing) } catch {
             let isFinal: Bool = (error as? HubFault)?.isFinal == true
-            let isFull: Bool = (error as? Problem)?.code == .noSpace
+            let isFull: Bool = error.hasCode(.noSpace)
             if isFinal || isFull { try await folder.giveUp(files) }
             throw error
         }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Model
 
 /// How volumes that want the same file at the same time hear of one another, so that a hub is asked for it once.
@@ -57,11 +58,11 @@ extension WeightsFetch {
                 verdicts[copy.place] = true
                 if try await take(part, from: copy) { return .taken }
                 verdicts[copy.place] = false
-            } catch let problem as Problem where problem.code == .busy {
+            } catch  where error.hasCode(.busy) {
                 look = .coming
             } catch let fault as HubFault where !fault.isTransient {
                 verdicts[copy.place] = false
-            } catch let error where !(error is CancellationError) && (error as? Problem)?.code != .noSpace {
+            } catch let error where !(error is CancellationError) && !error.hasCode(.noSpace) {
                 // It does not have the file, or its node has gone: the next copy may do.
                 continue
             }

@@ -84,7 +84,7 @@ struct AppCheck: AsyncParsableCommand {
             let present = try await CurrentApp.find(ObjectName.make(project.name), client)
             return try await ProjectPlan.Ground.find(
                 for: project, client, isSocket: isSocket, present: present)
-        } catch let error as CLIError where error.exit == .connection || error.exit == .permission {
+        } catch  where error.hasExit(.connection, .permission) {
             return ProjectPlan.Ground(isThisMachine: isSocket, files: .real)
         }
     }

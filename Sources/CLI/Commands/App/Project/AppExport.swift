@@ -105,7 +105,7 @@ struct AppExport: AsyncParsableCommand {
             do {
                 let config = try await client.call(ConfigAPI.get, name)
                 texts[name] = config.value.data
-            } catch let error as CLIError where error.exit == .notFound {}  // It was deleted meanwhile.
+            } catch  where error.hasExit(.notFound) {}  // It was deleted meanwhile.
         }
         return texts
     }

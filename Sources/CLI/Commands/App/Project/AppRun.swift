@@ -175,7 +175,7 @@ struct AppRun: AsyncParsableCommand {
         do {
             let view = try await client.call(AppAPI.get, run)
             return view.value.status == .deleting
-        } catch let error as CLIError where error.exit == .notFound { return false }
+        } catch  where error.hasExit(.notFound) { return false }
     }
 
     /// The one container.

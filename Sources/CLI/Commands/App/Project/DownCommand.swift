@@ -95,9 +95,7 @@ package struct DownCommand: AsyncParsableCommand {
             output.note("app `\(app)` is already deleted")
         }
         for name in runs {
-            do { _ = try await client.send(AppAPI.delete, name) } catch let error as CLIError
-                where error.exit == .notFound
-            {
+            do { _ = try await client.send(AppAPI.delete, name) } catch  where error.hasExit(.notFound) {
                 // `app run --rm` removes its own app, which can happen after the list was read.
                 continue
             }

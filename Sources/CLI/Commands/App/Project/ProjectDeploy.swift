@@ -35,7 +35,7 @@ struct ProjectDeploy: Sendable {
             do {
                 let stored: String = try await client.call(ConfigAPI.get, name).value.data
                 ground.configs[name] = ProjectRelease.digest(Array(stored.utf8))
-            } catch let error as CLIError where error.exit == .notFound {
+            } catch  where error.hasExit(.notFound) {
                 continue
             }
         }

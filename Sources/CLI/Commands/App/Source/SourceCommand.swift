@@ -106,7 +106,7 @@ struct SourceDelete: AsyncParsableCommand {
         let reply: APIReply = try await watch.client.send(SourceAPI.delete, watch.name)
         do {
             if !wait.isNotWaiting, !dry.dryRun { _ = try await watch.poll { $0.state != .deleting } }
-        } catch let error as CLIError where error.exit == .notFound {
+        } catch  where error.hasExit(.notFound) {
             // The source disappears with its last preview.
         }
         try watch.output.show(json: reply.body, names: [watch.name]) { _ in

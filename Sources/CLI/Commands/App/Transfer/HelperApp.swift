@@ -52,7 +52,7 @@ struct HelperApp: Sendable {
 extension Client {
     /// Returns when no task of the app is left. Its volumes stay.
     func deleteApp(_ app: String) async throws {
-        do { _ = try await send(AppAPI.delete, app) } catch let error as CLIError where error.exit == .notFound {
+        do { _ = try await send(AppAPI.delete, app) } catch  where error.hasExit(.notFound) {
             return
         }
         var quiet: Terminal = Terminal.current

@@ -59,7 +59,7 @@ struct DiscoverOptions: ParsableArguments {
         while true {
             do { return try await client.call(NodeDiscoveryAPI.discover, body: request).value } catch {
                 let isLate: Bool = terminal.elapsed() + Duration.seconds(1) >= end
-                guard (error as? CLIError)?.exit == .notFound, !isLate else { throw error }
+                guard error.hasExit(.notFound), !isLate else { throw error }
             }
             try await terminal.sleep(Duration.seconds(1))
         }

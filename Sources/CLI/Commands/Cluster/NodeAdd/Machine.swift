@@ -69,7 +69,7 @@ struct Machine: Sendable {
             let cluster = try await machine.remote.call(ClusterAPI.get, query: [("consistency", "local")]).value
             let node = try await machine.remote.call(SystemAPI.status).value.node
             machine.daemon = Daemon(node: node, cluster: cluster)
-        } catch let error as CLIError where error.exit == .connection {
+        } catch  where error.hasExit(.connection) {
             // The socket is left from a daemon that was killed.
         }
         return machine

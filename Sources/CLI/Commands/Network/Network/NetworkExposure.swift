@@ -127,9 +127,7 @@ struct NetworkExposure: AsyncParsableCommand {
     }
 
     private static func uiURL(_ client: Client) async throws -> String? {
-        do { return try await client.call(ClusterAPI.get).value.uiUrl } catch let error as CLIError
-            where error.exit == .notFound
-        {
+        do { return try await client.call(ClusterAPI.get).value.uiUrl } catch  where error.hasExit(.notFound) {
             return nil
         }
     }

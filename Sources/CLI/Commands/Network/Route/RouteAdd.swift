@@ -154,9 +154,7 @@ package struct RouteAdd: AsyncParsableCommand {
     }
 
     private static func find(_ address: WebAddress, _ client: Client) async throws -> WebRouteView? {
-        do { return try await client.call(RouteAPI.get, address).value } catch let error as CLIError
-            where error.exit == .notFound
-        {
+        do { return try await client.call(RouteAPI.get, address).value } catch  where error.hasExit(.notFound) {
             return nil
         }
     }

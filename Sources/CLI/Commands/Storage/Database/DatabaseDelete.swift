@@ -37,8 +37,8 @@ struct DatabaseDelete: AsyncParsableCommand {
             ).gone()
         }
         let view: DatabaseView
-        do { view = try await client.call(DatabaseAPI.get, name).value } catch let error as CLIError
-            where error.exit == .notFound && volumes
+        do { view = try await client.call(DatabaseAPI.get, name).value } catch
+            where error.hasExit(.notFound) && volumes
         {
             try output.terminal.confirm("delete any data that is left of database `\(name)`", yes: yes)
             let data: Answer<DatabaseData> = try await client.call(DatabaseAPI.deleteData, name)

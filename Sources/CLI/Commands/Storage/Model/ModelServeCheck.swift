@@ -66,7 +66,7 @@ struct ModelServeCheck: Sendable {
             do {
                 let volume = try await client.call(VolumeAPI.get, name)
                 found.append(volume.value)
-            } catch let error as CLIError where error.exit == .notFound {
+            } catch  where error.hasExit(.notFound) {
                 missing.append(name)
             }
         }

@@ -79,7 +79,7 @@ struct VolumeList: WatchableVerb {
                 let client = global.client(namespace: volume.namespace)
                 let answer = try await client.call(VolumeAPI.get, volume.name, query: read.query)
                 result.append(answer.value)
-            } catch let error as CLIError where error.exit == .notFound {
+            } catch  where error.hasExit(.notFound) {
                 // It was deleted meanwhile.
             }
         }

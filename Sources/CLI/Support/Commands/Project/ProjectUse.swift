@@ -43,7 +43,7 @@ package struct ProjectUse: Sendable {
         do {
             let view = try await client.call(AppAPI.get, app)
             there = view.value.services
-        } catch let error as CLIError where error.exit == .notFound {
+        } catch  where error.hasExit(.notFound) {
             // It is down.
         }
         let known = LocalProject.services(terminal)

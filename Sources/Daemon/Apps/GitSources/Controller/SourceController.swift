@@ -139,8 +139,8 @@ package final class SourceController: Controller {
             retired.retirePreviews(now: time)
             if retired != source {
                 // A paused source deletes nothing until a user takes it over or deletes it.
-                do { if !source.isDeleting { _ = try await store.owner(of: source) } } catch let problem as Problem
-                    where problem.code == .forbidden
+                do { if !source.isDeleting { _ = try await store.owner(of: source) } } catch
+                    where error.hasCode(.forbidden)
                 {
                     continue
                 }

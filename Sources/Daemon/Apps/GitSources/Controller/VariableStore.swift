@@ -45,9 +45,7 @@ struct VariableStore: Sendable {
 
     /// Nil while they cannot be decrypted, which must not hide the status of the source.
     func names() async throws -> [String]? {
-        do { return SourceVariables(stored: try await read()).names } catch let problem as Problem
-            where problem.code == .busy
-        {
+        do { return SourceVariables(stored: try await read()).names } catch  where error.hasCode(.busy) {
             return nil
         }
     }
@@ -58,7 +56,7 @@ struct VariableStore: Sendable {
         let file: Secret? = ofPreviews ? request.previewEnv : request.env
         let single: [KeptProject.Variable] = (ofPreviews ? request.previewVariables : request.variables) ?? []
         var stored: Secret?
-        do { stored = try await read() } catch let problem as Problem where problem.code == .busy && file?.text == "" {
+        do { stored = try await read() } catch  where error.hasCode(.busy) && file?.text == "" {
             backend.log.warning("removing variables that cannot be decrypted", metadata: ["app": "\(key)"])
         }
         let before = SourceVariables(stored: stored)

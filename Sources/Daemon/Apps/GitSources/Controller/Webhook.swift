@@ -76,7 +76,7 @@ struct Webhook: Codable, Sendable {
             {
                 return
             }
-        } catch let problem as Problem where problem.code == .notFound {
+        } catch  where error.hasCode(.notFound) {
             // Without its secret no webhook is valid.
         }
         let now: Timestamp = Clock.now()

@@ -65,7 +65,7 @@ extension CoreOwner {
     private func catchUpAtStart() async -> UInt64? {
         for _ in 0..<12 {
             do { return try await readBarrier(deadline: .milliseconds(Self.noLeaderMilliseconds)) } catch {
-                guard (error as? Problem)?.code == .timeout else { break }
+                guard error.hasCode(.timeout) else { break }
             }
         }
         return nil

@@ -48,7 +48,7 @@ struct ClusterRuleKeeper: Controller {
             } catch {
                 try Task.checkCancellation()
                 // One that was deleted meanwhile needs no rule.
-                if (error as? Problem)?.code != .notFound { failures[database.key.namespace] = VolumeCopy.fault(error) }
+                if !error.hasCode(.notFound) { failures[database.key.namespace] = VolumeCopy.fault(error) }
             }
         }
         for (namespace, volumes) in Dictionary(grouping: volumes, by: \.key.namespace).sorted(on: \.key) {
@@ -83,7 +83,7 @@ struct ClusterRuleKeeper: Controller {
         func propose(_ change: PutVolumeBackup) async throws {
             do {
                 _ = try await backend.core.propose(.putVolumeBackup(change), as: leader, deadline: .seconds(10))
-            } catch let problem as Problem where problem.code == .notFound {
+            } catch  where error.hasCode(.notFound) {
                 // The volume or its rule was deleted meanwhile.
             }
         }

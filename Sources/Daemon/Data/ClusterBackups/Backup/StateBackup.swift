@@ -83,7 +83,7 @@ struct StateBackup: Sendable {
         } catch {
             try Task.checkCancellation()
             // Someone else has a lock. The next backup tries again.
-            if (error as? Problem)?.code != .busy { outcome.expiryFailure = VolumeCopy.fault(error) }
+            if !error.hasCode(.busy) { outcome.expiryFailure = VolumeCopy.fault(error) }
         }
         return outcome
     }

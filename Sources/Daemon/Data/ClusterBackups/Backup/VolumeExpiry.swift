@@ -76,7 +76,7 @@ struct VolumeExpiry: Controller {
             let leftovers: [String] = prunes ? try await repository.leftovers() : []
             try await target.connection.requireOwner(setup.clusterID)
             try await repository.forget(ids + leftovers, prunes: prunes, patience: .seconds(20))
-        } catch let problem as Problem where problem.code == .busy {
+        } catch  where error.hasCode(.busy) {
             return .after(.seconds(20))
         } catch {
             try Task.checkCancellation()

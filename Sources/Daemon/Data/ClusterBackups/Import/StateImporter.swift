@@ -62,7 +62,7 @@ struct StateImporter: Sendable {
         }
         do {
             return try await attempt()
-        } catch let problem as Problem where problem.code == .preconditionFailed {
+        } catch  where error.hasCode(.preconditionFailed) {
             // The secrets of a deleted database are removed shortly after its volumes, which may be after the plan.
             try await backend.readBarrier(.linearizable)
             return try await attempt()

@@ -69,8 +69,7 @@ package enum ClusterRestoreRoutes {
             hint:
                 "start its stopped nodes, then run the same command again; a restore that has started continues with the next leader"
         )
-        do { try await backend.readBarrier(.linearizable) } catch let problem as Problem where problem.code == .noLeader
-        {
+        do { try await backend.readBarrier(.linearizable) } catch  where error.hasCode(.noLeader) {
             throw noLeader
         }
         let member: MemberID? = backend.core.consensus.status.leader

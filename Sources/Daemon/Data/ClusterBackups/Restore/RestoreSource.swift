@@ -108,7 +108,7 @@ extension TargetConnection {
                 newest[id]?.snapshot = snapshot.id
                 newest[id]?.hasFiles = snapshot.hasFiles
             }
-        } catch let problem as Problem where problem.code == .notFound { return [:] }
+        } catch  where error.hasCode(.notFound) { return [:] }
         return newest
     }
 }

@@ -26,11 +26,11 @@ struct ClusterRepository: Sendable {
         restic.usesCache = usesCache
         // This fails within seconds and names the cause, where restic would retry for minutes.
         _ = try await connection.read(.owner)
-        do { try await refresh() } catch let problem as Problem where problem.code == .forbidden {
+        do { try await refresh() } catch  where error.hasCode(.forbidden) {
             throw Problem(
                 .forbidden, "the recovery code does not open the backups in `\(connection.target)`",
                 hint: "use the recovery code of the cluster that wrote them")
-        } catch let problem as Problem where problem.code == .notFound {
+        } catch  where error.hasCode(.notFound) {
             throw Problem(
                 .notFound, "`\(connection.target)` contains no cluster backup",
                 hint: "specify the target that `hivemind cluster backup --to` was given")

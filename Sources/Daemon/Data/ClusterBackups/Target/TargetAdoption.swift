@@ -47,9 +47,7 @@ struct TargetAdoption: Sendable {
             }
         }()
         async let unlockedState: Void = repository.restic.removeAllLocks()
-        do { _ = try await ClusterRepository(connection, key: key) } catch let problem as Problem
-            where problem.code == .forbidden
-        {
+        do { _ = try await ClusterRepository(connection, key: key) } catch  where error.hasCode(.forbidden) {
             try await unlockedState
             try await repository.restic.addPassword(Secret(key.recoveryCode))
         }

@@ -183,7 +183,7 @@ package struct DatabaseOperator: Controller {
     }
 
     /// The next run decides again.
-    private static func isLostRace(_ error: any Error) -> Bool { (error as? Problem)?.code == .preconditionFailed }
+    private static func isLostRace(_ error: any Error) -> Bool { error.hasCode(.preconditionFailed) }
 
     private func relocate(_ outcome: Keepers.Outcome, _ moves: inout [String: Delay]) async throws {
         let database: Database = outcome.database

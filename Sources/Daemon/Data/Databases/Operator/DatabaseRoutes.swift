@@ -205,7 +205,7 @@ package enum DatabaseRoutes {
         let call: DatabaseCall = .describeDatabase(app: database.service.app, service: database.service.name)
         for _ in 0..<3 {
             do { return try await call.ask(backend, deadline: .seconds(4)).view ?? unknown(database) } catch {
-                guard (error as? Problem)?.code == .preconditionFailed else { break }
+                guard error.hasCode(.preconditionFailed) else { break }
             }
         }
         return unknown(database)

@@ -151,7 +151,7 @@ actor Keepers {
             } catch {
                 keepers[state.id]?.rename(newID())
                 // Another voter may still be able to write.
-                if (error as? Problem)?.code == .noSpace { _ = await backend.core.handOver() }
+                if error.hasCode(.noSpace) { _ = await backend.core.handOver() }
                 throw error
             }
         }

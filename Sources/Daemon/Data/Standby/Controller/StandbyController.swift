@@ -64,7 +64,7 @@ extension CoreOwner {
     func propose(standbys change: ChangeRecords, as authority: Authority) async throws {
         do {
             try await propose(.changeRecords(change), as: authority, deadline: .seconds(3))
-        } catch let problem as Problem where problem.code == .preconditionFailed {
+        } catch  where error.hasCode(.preconditionFailed) {
             return
         }
     }

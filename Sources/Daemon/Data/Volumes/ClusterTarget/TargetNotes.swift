@@ -143,6 +143,6 @@ extension TargetConnection {
             return tags?.first { $0.hasPrefix(Self.notePrefix) }.flatMap {
                 Base32.bytes($0.dropFirst(Self.notePrefix.count))
             }
-        } catch let problem as Problem where problem.code == .notFound { return nil }
+        } catch  where error.hasCode(.notFound) { return nil }
     }
 }

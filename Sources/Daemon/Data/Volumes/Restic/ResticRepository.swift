@@ -282,9 +282,7 @@ package struct ResticRepository: Sendable {
                 where problem.code == .busy && ContinuousClock.now < end
             {
                 // Those alone whose owners are dead, or have not renewed them for half an hour.
-                do { _ = try await runOnce(["unlock"], within: limit) } catch let problem as Problem
-                    where problem.code == .busy
-                {
+                do { _ = try await runOnce(["unlock"], within: limit) } catch  where error.hasCode(.busy) {
                     // `unlock` has met a deleted lock too. The next round repeats it.
                 }
             }
@@ -367,9 +365,7 @@ actor ResticUpload: BackupTarget {
     /// Waits for the end of restic, and starts it again if it did not get its lock.
     /// - Returns: the input to repeat; nil if restic has succeeded.
     private func inputAfterLockFailure() async throws -> [UInt8]? {
-        do { try await repository.finish(process) } catch let problem as Problem
-            where problem.code == .busy && replay != nil
-        {
+        do { try await repository.finish(process) } catch  where error.hasCode(.busy) && replay != nil {
             try await repository.waitForLock()
             process = try repository.start(arguments, takesInput: true)
             return replay

@@ -21,7 +21,7 @@ extension ContainerHandle {
         let app: String = try await ContainerName.app(for: name, task: row.id, in: row.app.namespace, backend)
         do {
             try await write("rename") { task, _ in .renameApp(RenameApp(app: task.app, name: app)) }
-        } catch let problem as Problem where problem.code == .conflict {
+        } catch  where error.hasCode(.conflict) {
             // Another app has just taken the name. Docker's clients never see the name of the app.
         }
         return DockerReply(204)

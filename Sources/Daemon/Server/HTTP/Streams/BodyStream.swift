@@ -97,7 +97,7 @@ extension BodyStream {
                         // The caller's own load must not delay the end of a revoked token.
                         do { try await StateMachine.$readerShare.withValue(nil) { try await mayGoOn() } } catch {
                             // That nobody can tell now is no refusal.
-                            if (error as? Problem)?.code == .unauthenticated { throw error }
+                            if error.hasCode(.unauthenticated) { throw error }
                         }
                     }
                 }

@@ -96,9 +96,7 @@ final class Logins: Sendable {
             row, proof.session, digests: proof.digests, validUntil: proof.validUntil)
         var caller = Caller(kind: .token, name: row.name, token: row.id, role: row.role, namespace: row.namespace)
         caller.session = proof.session
-        do { try await write(change, by: caller, as: "login") } catch let problem as Problem
-            where problem.code == .preconditionFailed
-        {
+        do { try await write(change, by: caller, as: "login") } catch  where error.hasCode(.preconditionFailed) {
             guard try await settings.version(of: grant.source) != proof.session.version else {
                 throw SessionLedger.replayed
             }

@@ -104,7 +104,7 @@ struct OverviewNews: Sendable {
                 var app = App(namespace: key.namespace, name: key.name, object: nil)
                 do {
                     app.object = try await Apps(backend).app(key)
-                } catch let problem as Problem where problem.code == .notFound {
+                } catch  where error.hasCode(.notFound) {
                     app.object = nil
                 }
                 step.frames.writeImmutableBuffer(try Self.frame("app", app))

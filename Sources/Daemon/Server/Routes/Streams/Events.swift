@@ -130,7 +130,7 @@ struct Events: Sendable {
                 }
             case .cron: object = .cron(try await Crons(backend).cron(key))
             }
-        } catch let problem as Problem where problem.code == .notFound {
+        } catch  where error.hasCode(.notFound) {
             return nil
         }
         // What was read may be newer than the version asked about.

@@ -82,7 +82,7 @@ package struct Attachment: Sendable {
             let now: TaskView
             do {
                 now = try await client.silent.call(TaskAPI.get, task.id.raw, query: [("consistency", "local")]).value
-            } catch let error as CLIError where error.exit == .notFound {
+            } catch  where error.hasExit(.notFound) {
                 return nil
             } catch let error as CLIError where error.mayPass {
                 continue

@@ -161,7 +161,7 @@ package struct SingleRun: Sendable {
 
     private func remove(evenIfKept: Bool = false) async {
         guard isRemoved || evenIfKept else { return }
-        do { _ = try await client.send(AppAPI.delete, app) } catch let error as CLIError where error.exit == .notFound {
+        do { _ = try await client.send(AppAPI.delete, app) } catch  where error.hasExit(.notFound) {
             // The daemon saw this end first.
         } catch {
             terminal.note("warning: cannot remove app `\(app)`: \((error as? CLIError)?.message ?? "\(error)")")

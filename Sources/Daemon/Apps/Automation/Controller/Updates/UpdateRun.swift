@@ -68,7 +68,7 @@ struct UpdateRun: Sendable {
             do {
                 try await update(group)
                 for index in group { snapshot.services[index].record.finishCheck(at: now) }
-            } catch let problem as Problem where problem.code == .preconditionFailed {
+            } catch  where error.hasCode(.preconditionFailed) {
                 // A user has changed the app meanwhile.
                 retryAt = Clock.now() + 1000
                 return

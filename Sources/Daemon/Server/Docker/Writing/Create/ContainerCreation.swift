@@ -133,7 +133,7 @@ final class ContainerCreation: Sendable {
         } catch {
             // The client needs the first error. A volume that another container has mounted meanwhile stays.
             for volume in created { try? await volumes.remove(volume, request) }
-            guard (error as? Problem)?.code == .preconditionFailed else { throw error }
+            guard error.hasCode(.preconditionFailed) else { throw error }
             throw DockerError(
                 409, "Conflict. The container name \"/\(draft.standalone?.name ?? "")\" is already in use")
         }

@@ -67,7 +67,7 @@ struct NetworkRequests: Sendable {
             try await write(
                 "create", network,
                 try DockerNetwork.records.put(network.key, network.settings, over: nil))
-        } catch let problem as Problem where problem.code == .preconditionFailed { throw exists }
+        } catch  where error.hasCode(.preconditionFailed) { throw exists }
         return .json(["Id": .text(network.id), "Warning": .text(fields.warnings.joined(separator: "; "))], status: 201)
     }
 

@@ -122,8 +122,8 @@ package struct DockerImages: Sendable {
         var bytes: Int64 = 0
         for image in try await matching(filters, request) where image.containers == 0 && !needed.contains(image.id) {
             if keepsTagged, !image.tags.isEmpty { continue }
-            do { removed += try await remove(image.stored, of: image, request) } catch let problem as Problem
-                where problem.code == .imageInUse || problem.code == .notFound
+            do { removed += try await remove(image.stored, of: image, request) } catch
+                where error.hasCode(.imageInUse, .notFound)
             { continue }
             bytes &+= image.sizeBytes
         }
