@@ -31,7 +31,7 @@ extension AdminRestore: DaemonTool {
 
 extension RestorationReport {
     func show(_ output: Output) throws {
-        try output.show(json: Array(try JSON.encode(self)), names: [clusterId]) { style in
+        try output.show(encoding: self, names: [clusterId]) { style in
             var block = Block()
             block.add("cluster", clusterId)
             block.add("node", node)

@@ -25,7 +25,7 @@ extension AdminStopContainers: DaemonTool {
         } catch let error as DaemonError {
             throw CLIError(.conflict, error.message, hint: "stop the daemon first: systemctl stop hivemind")
         }
-        try output.show(json: Array(try JSON.encode(done)), names: done.stopped + done.killed) { _ in
+        try output.show(encoding: done, names: done.stopped + done.killed) { _ in
             let count = done.stopped.count + done.killed.count
             return "\(plural(count, "container")) stopped"
                 + (done.killed.isEmpty ? "\n" : ", \(done.killed.count) with SIGKILL\n")

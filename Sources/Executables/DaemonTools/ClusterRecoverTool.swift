@@ -11,7 +11,7 @@ extension ClusterRecover: DaemonTool {
         let directory = options.directory(output.terminal)
         let found = try DaemonFault.translating { try Recovery.survey(dataDirectory: directory) }
         if dryRun {
-            try output.show(json: Array(try JSON.encode(found)), names: [found.node]) { Self.block(found).rendered($0) }
+            try output.show(encoding: found, names: [found.node]) { Self.block(found).rendered($0) }
             return output.next("cluster recover --data-dir \(directory)")
         }
         if !output.format.isForPrograms { output.terminal.note(Self.block(found).rendered(.plain)) }
@@ -19,7 +19,7 @@ extension ClusterRecover: DaemonTool {
             "turn `\(found.node)` into a single-node cluster and remove all other members", yes: yes)
         let code = try recoveryCodeFile.map { try RestoreOptions.code(in: $0, output.terminal) }
         let done = try DaemonFault.translating { try Recovery.recover(dataDirectory: directory, code: code) }
-        try output.show(json: Array(try JSON.encode(done)), names: [done.result?.clusterId ?? done.node]) { style in
+        try output.show(encoding: done, names: [done.result?.clusterId ?? done.node]) { style in
             var block = Block()
             if let result = done.result {
                 block.add("cluster", result.clusterId)

@@ -38,7 +38,7 @@ extension DaemonConfigInit: DaemonTool {
         for warning in file.warnings { terminal.note("warning: \(warning)") }
         let text: String = file.text
         if !dryRun { try write(text, to: path) }
-        try output.show(json: Array(try JSON.encode(Written(path: path, content: text))), names: [path]) { _ in
+        try output.show(encoding: Written(path: path, content: text), names: [path]) { _ in
             dryRun ? text : "wrote \(path.printable)\n"
         }
         guard !dryRun else { return }

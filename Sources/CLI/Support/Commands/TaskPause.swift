@@ -35,7 +35,7 @@ package struct TaskPause: Sendable {
         if waits {
             for index in tasks.indices { tasks[index] = try await finished(tasks[index], client, output.terminal) }
         }
-        try output.show(json: Array(try JSON.encode(tasks)), names: tasks.map(\.id.raw)) { _ in
+        try output.show(encoding: tasks, names: tasks.map(\.id.raw)) { _ in
             tasks.map { task in
                 let whom = AppLogLine.name(app: task.app, service: task.service, replica: task.replica, task: task.id)
                 return "\(whom) \(isPausing ? waits ? "is paused" : "is being paused" : "is resumed")\n"

@@ -69,6 +69,6 @@ struct CommandRecords: Sendable {
         -> (index: UInt64, effect: Applied.Effect)
     {
         try await backend.core.propose(
-            .changeRecords(ChangeRecords(items)), as: leader, request: request, deadline: .seconds(5))
+            .records(items), as: leader, request: request, deadline: .seconds(5))
     }
 }

@@ -77,14 +77,14 @@ package struct FleetRoutes: Sendable {
         link.agentId = answer.agentId ?? link.agentId
         link.grant = try await backend.currentGrant()
         let item: ChangeRecords.Item = try StoredLink.record.put(NoKey(), link, sealed: sealed)
-        let index: UInt64 = try await backend.write(.changeRecords(ChangeRecords([item]))).index
+        let index: UInt64 = try await backend.write(.records([item])).index
         try await waitBriefly(for: link) { $0?.state ?? .connecting != .connecting }
         return index
     }
 
     private func disconnect(_ link: StoredLink) async throws -> UInt64 {
         let item: ChangeRecords.Item = StoredLink.record.delete(NoKey())
-        let index: UInt64 = try await backend.write(.changeRecords(ChangeRecords([item]))).index
+        let index: UInt64 = try await backend.write(.records([item])).index
         try await waitBriefly(for: link) { $0 == nil }
         return index
     }
@@ -103,7 +103,7 @@ package struct FleetRoutes: Sendable {
 
     private func askLeader(_ call: FleetCall, within deadline: Duration) async throws -> FleetCall.Answer {
         let leader: MemberID? = backend.core.consensus.status.leader
-        let nodes: [NodeRow] = try await backend.state.read { try $0.nodes() }
+        let nodes: [NodeRow] = try await backend.nodeRows()
         guard let node = nodes.first(where: { $0.member == leader }) else {
             throw Problem(.noLeader, "the cluster has no leader", hint: "run `hivemind cluster status`")
         }

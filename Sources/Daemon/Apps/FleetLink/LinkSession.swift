@@ -150,7 +150,7 @@ final class LinkSession: Sendable {
         link.agentId = hub.agentId
         let item: ChangeRecords.Item = try stored.replaced(by: link)
         try await backend.core.propose(
-            .changeRecords(ChangeRecords([item])), as: leader, deadline: .seconds(5))
+            .records([item]), as: leader, deadline: .seconds(5))
     }
 
     private func report(onlyIfChanged: Bool) async throws -> FleetPlan.Event {

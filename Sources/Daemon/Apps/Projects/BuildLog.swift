@@ -72,7 +72,7 @@ final class BuildLog: Sendable {
 
     /// - Parameter id: of a log that the client has read before. Only its node is asked then.
     static func find(_ app: ObjectKey, id: String?, after: Int, _ backend: NodeBackend) async throws -> BuildLogView {
-        let nodes: [NodeRow] = try await backend.state.read { try $0.nodes() }.filter { node in
+        let nodes: [NodeRow] = try await backend.nodeRows().filter { node in
             id.map { $0.hasPrefix("\(node.id.raw).") } ?? (node.liveness == .ready || node.id == backend.calls.own)
         }
         let answers = await backend.calls.answers(

@@ -56,7 +56,7 @@ struct SecretLinks: Sendable {
         if member == backend.core.member {
             isChanged = try await refresh(key)
         } else {
-            let nodes: [NodeRow] = try await backend.state.read { try $0.nodes() }
+            let nodes: [NodeRow] = try await backend.nodeRows()
             guard let leader: NodeRow = nodes.first(where: { $0.member == member }), leader.id != backend.identity.id
             else { throw Problem(.noLeader, "the cluster has no leader", hint: "try again in a moment") }
             do {

@@ -68,7 +68,7 @@ package enum TemplateRoutes {
                 try await backend.readBarrier(.linearizable)
                 _ = try await backend.state.read { try $0.templateSources(request.name).count }
                 let item: ChangeRecords.Item = TemplateSource.records.delete(request.name, if: try request.condition())
-                try await backend.write(.changeRecords(ChangeRecords([item])))
+                try await backend.write(.records([item]))
                 return APIReply(.noContent)
             },
             .list(TemplateAPI.list, reads: .linearizable) { request in

@@ -72,7 +72,7 @@ package struct APITokens: Sendable {
         // If this fails, the secret is never shown, so the token cannot be used without its rotation.
         if let rotation {
             try await backend.write(
-                .changeRecords(ChangeRecords([try TokenRotation.records.put(row.id, rotation, over: nil)])))
+                .records([try TokenRotation.records.put(row.id, rotation, over: nil)]))
         }
         backend.log.notice(
             "API token created",
@@ -133,7 +133,7 @@ package struct APITokens: Sendable {
         guard let row: APITokenRow = try await backend.apiToken(id) else { throw Self.unknownToken(id) }
         let change: Change =
             row.session == nil
-            ? .removeAPIToken(APITokenChange(id: id)) : .changeRecords(ChangeRecords([TokenSession.records.delete(id)]))
+            ? .removeAPIToken(APITokenChange(id: id)) : .records([TokenSession.records.delete(id)])
         let index = try await backend.write(change).index
         backend.log.notice("API token revoked", metadata: ["token": "\(id)"])
         return index

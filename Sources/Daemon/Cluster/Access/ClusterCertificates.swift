@@ -64,7 +64,7 @@ package struct ClusterCertificates: Sendable {
         if let names = request.nodes {
             for name in names { nodes.append(try await backend.nodeRow(name).id) }
         } else {
-            nodes = try await backend.state.read { try $0.nodes() }.map(\.id)
+            nodes = try await backend.nodeRows().map(\.id)
         }
         try await backend.write(.changeCertificates(.renew(nodes)))
         return try await certificates()

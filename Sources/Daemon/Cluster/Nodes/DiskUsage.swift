@@ -78,7 +78,7 @@ package struct DiskUsage: Sendable {
 
     /// Each cache is removed only from the node that listed it, on all nodes at the same time.
     private func removeCaches(_ caches: [LeftoverView]) async throws -> [LeftoverView] {
-        let nodes = try await backend.state.read { try $0.nodes() }
+        let nodes = try await backend.nodeRows()
         return await withTaskGroup(of: [LeftoverView].self) { group in
             for node in nodes {
                 let own = caches.filter { $0.node == node.name }

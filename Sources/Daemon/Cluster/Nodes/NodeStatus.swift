@@ -97,7 +97,7 @@ package struct NodeStatus: Sendable {
         if backend.membership.isRemoved() { view.removed = true }
         if conditions.contains(noLeader) { view.leaderCondition = noLeader }
         if let condition = backend.membership.overlayCondition() {
-            let own: NodeRow? = try await backend.state.read { try $0.nodes() }.first { $0.id == backend.identity.id }
+            let own: NodeRow? = try await backend.nodeRows().first { $0.id == backend.identity.id }
             if own?.address.hasPrefix("127.") == true { view.loopbackCondition = condition }
         }
         return view

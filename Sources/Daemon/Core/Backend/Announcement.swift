@@ -33,7 +33,7 @@ package struct Announcement: Hashable, Codable, Sendable {
     package static func change(_ events: [Announcement], with items: [ChangeRecords.Item] = []) throws -> Change {
         let own: [ChangeRecords.Item] =
             try events.first.map { [try records.put(newID(), events).counted(in: $0.namespace)] } ?? []
-        return .changeRecords(ChangeRecords(items + own))
+        return .records(items + own)
     }
 
     /// In no particular order.

@@ -94,12 +94,10 @@ package final class NodeBackend: Sendable {
         try await state.read { state in ItemList(items: try read(state), index: try state.meta().appliedIndex) }
     }
 
+    package func nodeRows() async throws -> [NodeRow] { try await state.read { try $0.nodes() } }
+
     package func nodeRow(_ nameOrID: String) async throws -> NodeRow {
-        guard
-            let node = try await state.read({ try $0.nodes() }).first(where: {
-                $0.name == nameOrID || $0.id.raw == nameOrID
-            })
-        else {
+        guard let node = try await nodeRows().first(where: { $0.name == nameOrID || $0.id.raw == nameOrID }) else {
             throw Problem(.notFound, "no node `\(nameOrID)`", hint: "run `hivemind node ls` to list the nodes")
                 .about(Problem.Subject(kind: "node", name: nameOrID))
         }
@@ -148,7 +146,7 @@ package final class NodeBackend: Sendable {
         let grants: [ChangeRecords.Item] = try await admit(change)
         if let run = DryRun.current { throw try await tried(change, run) }
         // Work without a grant has all permissions, so grants come first. `GrantSweeper` deletes those of a rejected change.
-        if !grants.isEmpty { try await writePrerequisite(.changeRecords(ChangeRecords(grants))) }
+        if !grants.isEmpty { try await writePrerequisite(.records(grants)) }
         for serviceOperator in serviceOperators { try await serviceOperator.provide(for: change, self) }
         let act = context?.carried
         let edit: ObjectEdit? = context?.edit

@@ -40,3 +40,7 @@ extension NodeBackend {
         }
     }
 }
+
+extension Change {
+    package static func records(_ items: [ChangeRecords.Item]) -> Change { .changeRecords(ChangeRecords(items)) }
+}

@@ -62,7 +62,7 @@ package struct SharedLogins: SharedLoginReader {
     package func invite(_ caller: Caller) async throws -> (code: String, until: Timestamp) {
         let code: String = PageSessions.secret()
         let entry: Entry = Entry(caller, until: Clock.now() + PageSessions.linkMilliseconds)
-        try await backend.writePrerequisite(.changeRecords(ChangeRecords(try await items(adding: entry, for: code))))
+        try await backend.writePrerequisite(.records(try await items(adding: entry, for: code)))
         return (code, entry.until)
     }
 
@@ -138,7 +138,7 @@ package struct SharedLogins: SharedLoginReader {
         var act: Act = Act(by: caller, what: action, kind: .token, namespace: "", name: caller.token ?? "")
         act.address = address
         try await RequestContext(caller: caller, act: act).perform {
-            _ = try await backend.write(.changeRecords(ChangeRecords(items)))
+            _ = try await backend.write(.records(items))
         }
     }
 

@@ -57,7 +57,7 @@ package final class AuditShipping: Controller {
         desk.progress.remove(name)
         if let version = try await backend.state.read({ try $0.version(AuditCursor.records, name) }) {
             try await backend.write(
-                .changeRecords(ChangeRecords([AuditCursor.records.delete(name, if: .version(version))])))
+                .records([AuditCursor.records.delete(name, if: .version(version))]))
         }
         return .done
     }
@@ -116,7 +116,7 @@ package struct AuditShipment: Sendable {
             }
             failures = 0
             let item: ChangeRecords.Item = try AuditCursor.records.put(name, next, if: condition)
-            condition = .version(try await backend.write(.changeRecords(ChangeRecords([item]))).index)
+            condition = .version(try await backend.write(.records([item])).index)
         }
         cursor = next
         sender.report(next.progress, of: name, oldest: nil)

@@ -40,7 +40,7 @@ package enum ProfileRoutes {
         -> ProfileView
     {
         let seconds: Int = try request.checkedSeconds()
-        let nodes: [NodeRow] = try await backend.state.read { try $0.nodes() }
+        let nodes: [NodeRow] = try await backend.nodeRows()
         guard let node = nodes.first(where: { $0.name == name || $0.id.raw == name }) else {
             throw Problem(
                 .notFound, "no node \(Validation.shown(name))", hint: "run `hivemind node ls` to list the nodes")

@@ -40,7 +40,7 @@ package enum DiscoveryRoutes {
         }
         _ = try await backend.readBarrier(.linearizable)
         let item: ChangeRecords.Item = try await backend.state.read { try changed(by: patch, $0) }
-        return try await backend.write(.changeRecords(ChangeRecords([item]))).index
+        return try await backend.write(.records([item])).index
     }
 
     private static func changed(by patch: DiscoveryPatch, _ view: StateView) throws -> ChangeRecords.Item {

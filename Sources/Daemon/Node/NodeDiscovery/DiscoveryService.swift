@@ -62,7 +62,7 @@ package actor DiscoveryService: NodeLoop {
                 .map { DiscoveryStatus.records.delete($0) }
         }
         let own: ChangeRecords.Item = try DiscoveryStatus.records.put(id, status)
-        _ = try await backend.write(.changeRecords(ChangeRecords(stale + [own])))
+        try await backend.write(.records(stale + [own]))
     }
 
     private func answerMDNS(_ isWanted: Bool) async {

@@ -34,7 +34,7 @@ package struct SupervisedDaemon: SupervisedProgram {
     package func waitUntilIdle() async throws {
         let backend: NodeBackend = upgrades.backend
         let own: NodeID = backend.identity.id
-        let earlier: Int = try await backend.state.read { try $0.nodes() }.count { $0.id < own }
+        let earlier: Int = try await backend.nodeRows().count { $0.id < own }
         try await Task.sleep(for: Self.turn * earlier)
         let deadline: ContinuousClock.Instant = .now + Self.idleWait
         while ContinuousClock.now < deadline {

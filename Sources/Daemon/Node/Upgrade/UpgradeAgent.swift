@@ -80,7 +80,7 @@ package actor UpgradeAgent: Service {
         case .prepareUpgrade(let request): return UpgradeCall.Answer(package: try await prepare(request))
         case .startUpgrade(let request): try await start(request)
         case .expectRestart(let milliseconds):
-            if let node = try await backend.state.read({ try $0.nodes() }).first(where: { $0.member == caller }) {
+            if let node = try await backend.nodeRows().first(where: { $0.member == caller }) {
                 backend.membership.duties?.expectRestart(of: node.id, milliseconds: min(milliseconds, 900_000))
             }
         case .endUpgrade(let id): if lock?.id == id { await release() }
@@ -251,7 +251,7 @@ package actor UpgradeAgent: Service {
     func restart() async throws {
         guard lock == nil, !isRestarting, !hasFiles else { throw Problem(.busy, "an upgrade is in progress") }
         let silent: [String] = try await announce(30_000)
-        let voters: [NodeRow] = try await backend.state.read { try $0.nodes() }.filter { $0.role == .voter }
+        let voters: [NodeRow] = try await backend.nodeRows().filter { $0.role == .voter }
         if let voter = voters.first(where: { silent.contains($0.name) }) {
             _ = try await announce(0)
             throw Problem(.conflict, "the quorum may need this node, because node `\(voter.name)` is not responding")

@@ -105,7 +105,7 @@ package struct UpgradeRoutes: Sendable {
         try UpgradePlan.check(try await view())
         do {
             // All upgrades lock in the same order, so exactly one of two concurrent ones succeeds.
-            for node in try await backend.state.read({ try $0.nodes() }).sorted(on: \.name) {
+            for node in try await backend.nodeRows().sorted(on: \.name) {
                 try await ask(.beginUpgrade(lock: lock), of: node)
             }
         } catch {
@@ -133,7 +133,7 @@ package struct UpgradeRoutes: Sendable {
     }
 
     private func node(_ name: String) async throws -> NodeRow {
-        guard let node = try await backend.state.read({ try $0.nodes() }).first(where: { $0.name == name }) else {
+        guard let node = try await backend.nodeRows().first(where: { $0.name == name }) else {
             throw Problem(
                 .notFound, "no node \(Validation.shown(name))", hint: "run `hivemind node ls` to list the nodes")
         }
@@ -161,7 +161,7 @@ package struct UpgradeRoutes: Sendable {
 
     /// The answers of the nodes that respond in time.
     private func askAll(_ call: UpgradeCall, deadline: Duration) async throws -> [NodeID: UpgradeCall.Answer] {
-        let nodes: [NodeRow] = try await backend.state.read { try $0.nodes() }
+        let nodes: [NodeRow] = try await backend.nodeRows()
         let answers = await backend.calls.answers(to: call, of: nodes, deadline: deadline)
         return answers.reduce(into: [:]) { $0[$1.node.id] = try? $1.answer.get() }
     }

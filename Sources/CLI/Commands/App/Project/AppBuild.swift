@@ -55,7 +55,7 @@ struct AppBuild: AsyncParsableCommand {
             let answer = try await build.run(global.client(scope), output.terminal).value
             made = ItemList(items: made.items + answer.items, index: answer.index)
         }
-        try output.show(json: Array(try JSON.encode(made)), names: made.items.map(\.name)) {
+        try output.show(encoding: made, names: made.items.map(\.name)) {
             ImageList.table(made.items, now: output.terminal.now(), isWide: $0.isWide).rendered($0)
         }
         output.next(self.project.environment.up)

@@ -60,7 +60,7 @@ struct AppCheck: AsyncParsableCommand {
         }
         let ignored = Set(findings.filter { $0.verdict == .ignored }.map(\.key)).sorted().joined(separator: ", ")
         let rest = ignored.isEmpty ? "" : ", except for these ignored keys: \(ignored.printable)"
-        try output.show(json: Array(try JSON.encode(Report(findings: findings))), names: services) {
+        try output.show(encoding: Report(findings: findings), names: services) {
             rows.isEmpty
                 ? "everything in the file is supported as written\(rest)\n"
                 : Table(["SERVICE", "KEY", "VERDICT", "WHAT", "WHERE"], rows).rendered($0)

@@ -64,7 +64,7 @@ struct AppExport: AsyncParsableCommand {
             let path: String = output.terminal.absolutePath(withData)
             let losses: [String] = try await DataExport.write(view.value, to: path, global.client(scope), output)
             for loss in losses { output.terminal.note("note: not exported: \(loss.printable)") }
-            return try output.show(json: Array(try JSON.encode(["not_exported": losses])), names: [name]) { _ in
+            return try output.show(encoding: ["not_exported": losses], names: [name]) { _ in
                 "exported app `\(name)`; start it with: cd \(path.singleQuoted) && docker compose up -d\n"
             }
         }

@@ -292,7 +292,7 @@ package struct UpCommand: AsyncParsableCommand {
     package static func text(_ finding: KeyFinding) -> String { "note: \(finding.text)" }
 
     private func show(_ report: Report, of deploy: ProjectDeploy, _ output: Output) throws {
-        try output.show(json: Array(try JSON.encode(report)), names: [report.app]) { style in
+        try output.show(encoding: report, names: [report.app]) { style in
             guard !report.changes.isEmpty else { return "app `\(report.app)` is up to date: nothing would change\n" }
             let table = ChangeTable(changes: report.changes, present: (deploy.current?.services ?? []).map(\.name))
             return DeployPlan.text(report.losses) + (style.isWide ? table.fields : table.services).rendered(style)

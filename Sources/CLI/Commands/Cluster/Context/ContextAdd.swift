@@ -37,7 +37,7 @@ struct ContextAdd: AsyncParsableCommand {
         }
         await file.learnNodes(of: name, output.terminal)
         let list: SavedContexts = try file.read()
-        try output.show(json: Array(try JSON.encode(ContextView(context, list, output.terminal))), names: [name]) { _ in
+        try output.show(encoding: ContextView(context, list, output.terminal), names: [name]) { _ in
             "context `\(name)` saved: \(who.role)\(who.name.isEmpty ? "" : " `\(who.name)`") on "
                 + "\(context.shownAddresses[0])\(list.current == name ? " (current context)" : "")\n"
         }

@@ -73,7 +73,7 @@ struct NodeAdd: AsyncParsableCommand {
         let steps: [String] = machine.setupSteps + (isMember ? [] : ["join"])
         if dryRun {
             let plan: Added = Added(id: id, node: machine.daemon?.node ?? name, steps: steps)
-            return try output.show(json: Array(try JSON.encode(plan)), names: []) { _ in
+            return try output.show(encoding: plan, names: []) { _ in
                 steps.isEmpty ? "would change nothing\n" : "would \(steps.joined(separator: ", ")): \(destination)\n"
             }
         }
@@ -86,7 +86,7 @@ struct NodeAdd: AsyncParsableCommand {
         if isMember, let error = machine.removal(of: node, from: try await cluster.call(NodeAPI.list).value.items) {
             throw error
         }
-        try output.show(json: Array(try JSON.encode(Added(id: id, node: node, steps: steps))), names: [node]) { _ in
+        try output.show(encoding: Added(id: id, node: node, steps: steps), names: [node]) { _ in
             "node `\(node)` \(isMember ? "is already a member of" : "joined") cluster \(id)\n"
         }
         if !isMember {

@@ -99,7 +99,7 @@ package struct ClusterUpgrade: AsyncParsableCommand {
             return try await UpgradeRun(client: client, output: output, lock: lock, files: files)
                 .perform(isDryRun: dryRun)
         }
-        try output.show(json: Array(try JSON.encode(result)), names: result.nodes.map(\.name)) { _ in result.text }
+        try output.show(encoding: result, names: result.nodes.map(\.name)) { _ in result.text }
         if dryRun { output.note("dry run: nothing was changed") } else { output.next("node ls") }
     }
 }

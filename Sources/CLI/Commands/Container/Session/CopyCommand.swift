@@ -60,7 +60,7 @@ package struct CopyCommand: AsyncParsableCommand {
             // There the files themselves are the output.
             guard output.format.isForPrograms, destination != "-" else { return }
             let copy = ["source": source, "destination": destination, "app": task.app, "task": task.id.raw]
-            try output.show(json: Array(try JSON.encode(copy)), names: [destination]) { _ in "" }
+            try output.show(encoding: copy, names: [destination]) { _ in "" }
         }
         switch (try Side(source), try Side(destination)) {
         case (.here(let path), .there(let target, let inside)):

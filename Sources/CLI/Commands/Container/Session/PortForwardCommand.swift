@@ -82,7 +82,7 @@ package struct PortForwardCommand: AsyncParsableCommand {
                 let forwards = listeners.map { Forward(local: Int($0.listener.port), remote: Int($0.port)) }
                 let all = Listening(app: task.app, task: task.id.raw, address: "\(address)", ports: forwards)
                 let names = forwards.map { "\(address):\($0.local)" }
-                try output.show(json: Array(try JSON.encode(all)), names: names) { _ in "" }
+                try output.show(encoding: all, names: names) { _ in "" }
             }
         }
         _ = try await terminal.untilInterrupted(after: announce) { [global, scope] in

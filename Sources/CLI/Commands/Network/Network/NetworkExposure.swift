@@ -116,7 +116,7 @@ struct NetworkExposure: AsyncParsableCommand {
         let report = Report(
             items: entries, domains: domains, hostServices: hostServices, uiUrl: uiURL, index: apps.value.index)
         let shown = rows
-        try output.show(json: Array(try JSON.encode(report)), names: entries.map { "\($0.hostPort)" }) {
+        try output.show(encoding: report, names: entries.map { "\($0.hostPort)" }) {
             shown.isEmpty
                 ? "no published ports and no routes\n"
                 : Table(["PORT", "ADDRESS", "APP", "LEADS TO", "REACHED BY", "WARNING"], shown).rendered($0)

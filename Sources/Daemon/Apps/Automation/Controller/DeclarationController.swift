@@ -140,7 +140,7 @@ package final class DeclarationController: Controller {
     private static func forget(_ records: [ObjectPart], _ backend: NodeBackend, as authority: Authority) async throws {
         guard !records.isEmpty else { return }
         let items: [ChangeRecords.Item] = records.map { DeclarationStatus.failures.delete($0) }
-        try await backend.core.propose(.changeRecords(ChangeRecords(items)), as: authority, deadline: .seconds(10))
+        try await backend.core.propose(.records(items), as: authority, deadline: .seconds(10))
     }
 
     // MARK: - Planning

@@ -61,7 +61,7 @@ struct Webhook: Codable, Sendable {
         let unavailable = Problem(
             .noLeader, "the leader is not available", hint: "try again, or wait for the next poll")
         guard
-            let leader: NodeRow = try await backend.state.read({ try $0.nodes() }).first(where: { $0.member == member })
+            let leader: NodeRow = try await backend.nodeRows().first(where: { $0.member == member })
         else { throw unavailable }
         do {
             _ = try await backend.calls.ask(SourceCall.sourceWebhook(self), ofAny: leader, deadline: .seconds(8))

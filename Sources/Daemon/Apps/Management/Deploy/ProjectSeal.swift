@@ -78,7 +78,7 @@ package struct ProjectSeal: Sendable {
         rest.secretMarks = try await lastProject(of: app)?.secretMarks
         guard rest.secretMarks != nil, let sealed = try await Deployer(backend).sealed(rest)?.sealed else { return }
         let item: ChangeRecords.Item = try Self.remains.put(ObjectPart(app, "0"), NoValue(), sealed: sealed)
-        try await backend.writePrerequisite(.changeRecords(ChangeRecords([item])))
+        try await backend.writePrerequisite(.records([item]))
     }
 
     /// For a node without the cluster key.

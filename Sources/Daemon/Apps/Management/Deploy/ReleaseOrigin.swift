@@ -36,6 +36,6 @@ struct ReleaseOrigin: Hashable, Codable, Sendable {
         }
         guard let release else { return }
         let item: ChangeRecords.Item = try Self.records.put(Self.key(of: release, in: app.namespace), self)
-        try await backend.writePrerequisite(.changeRecords(ChangeRecords([item])))
+        try await backend.writePrerequisite(.records([item]))
     }
 }

@@ -87,7 +87,7 @@ package struct ClusterCheckup: Sendable {
         // A node that does not answer has a finding of its own, which explains the paths to it.
         let silent: Set<String> = Set(view.silent.map(\.node))
         let down: Set<String> = Set(
-            try await backend.state.read { try $0.nodes() }.filter { $0.liveness != .ready }.map(\.name))
+            try await backend.nodeRows().filter { $0.liveness != .ready }.map(\.name))
         // Finding `network_broken`, `overlay_path`: test traffic fails on a node, or between two.
         let own: [Finding] = (view.nodes ?? []).flatMap { node in
             node.findings.map { Finding($0, .node(node.node), code: "network_broken") }

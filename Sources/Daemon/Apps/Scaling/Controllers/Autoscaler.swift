@@ -275,7 +275,7 @@ package struct Autoscaler: Controller {
                 showsNodes: false)
             let view = try await history.metrics(query)
             let down = Set(
-                try await backend.state.read { try $0.nodes() }.filter { $0.liveness == .down }.map(\.name))
+                try await backend.nodeRows().filter { $0.liveness == .down }.map(\.name))
             guard (view.silent ?? []).allSatisfy({ down.contains($0.node) }) else { return nil }
             var sums: [ServiceKey: Double] = [:]
             for series in view.series {

@@ -29,7 +29,7 @@ package struct WeightsUseRecorder: Controller {
     package func reconcile(_: WholeCluster, _: inout Void, as leader: Authority) async throws -> NextRun {
         let items = try await backend.state.read { try WeightsUse.changes(in: $0) }
         if !items.isEmpty {
-            try await backend.core.propose(.changeRecords(ChangeRecords(items)), as: leader, deadline: .seconds(5))
+            try await backend.core.propose(.records(items), as: leader, deadline: .seconds(5))
         }
         return .done
     }

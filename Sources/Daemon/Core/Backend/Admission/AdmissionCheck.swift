@@ -45,8 +45,7 @@ extension NodeBackend {
         let item: ChangeRecords.Item = try AdmissionCheck.License.records.put(
             AdmissionCheck.name(of: source), AdmissionCheck.License(license: license))
         try await core.propose(
-            .changeRecords(
-                ChangeRecords([item])),
+            .records([item]),
             as: .duty("model metadata"),
             deadline: Self.writeDeadline)
     }

@@ -55,7 +55,7 @@ package struct AdmissionPolicies: Sendable {
     package func putAdmissionPolicy(_ policy: AdmissionPolicy) async throws -> Written<AdmissionChange> {
         let plan: AdmissionChange = try await planAdmissionPolicy(policy)
         let index: UInt64 = try await backend.write(
-            .changeRecords(ChangeRecords([try AdmissionPolicy.records.put(plan.name, policy)]))
+            .records([try AdmissionPolicy.records.put(plan.name, policy)])
         ).index
         return Written(value: plan, created: plan.change == "created", index: index)
     }
@@ -70,6 +70,6 @@ package struct AdmissionPolicies: Sendable {
             throw DryRun.Ended(changes: [DryRunView.Item(kind: "policy", namespace: nil, name: name, change: "deleted")]
             )
         }
-        return try await backend.write(.changeRecords(ChangeRecords([AdmissionPolicy.records.delete(name)]))).index
+        return try await backend.write(.records([AdmissionPolicy.records.delete(name)])).index
     }
 }

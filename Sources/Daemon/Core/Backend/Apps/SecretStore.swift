@@ -76,7 +76,7 @@ package struct SecretStore: Sendable {
         try await backend.catchUp()
         guard try await secret(key).source != nil else { return }
         try await permit(toChangeSecret: key)
-        try await backend.write(.changeRecords(ChangeRecords([SecretSourceView.records.delete(key)])))
+        try await backend.write(.records([SecretSourceView.records.delete(key)]))
     }
 
     package func isContent(_ data: SecretBytes, of row: SecretVersionRow) async throws -> Bool {

@@ -29,7 +29,7 @@ package struct GrantSweeper: Controller {
     package func reconcile(_ namespace: String, _: inout Void, as leader: Authority) async throws -> NextRun {
         let unused = try await backend.state.read { try Self.unused(in: $0, namespace: namespace, now: Clock.now()) }
         guard !unused.isEmpty else { return .done }
-        try await backend.write(.changeRecords(ChangeRecords(Array(unused.prefix(1000)))))
+        try await backend.write(.records(Array(unused.prefix(1000))))
         return .after(.zero)
     }
 

@@ -135,7 +135,7 @@ package struct VolumeOwners: Sendable {
             let items = try origins.sorted(on: \.key).map { try VolumeOrigin.records.put($0.key, $0.value) }
             // The request's idempotency key belongs to the change of the app.
             _ = try await NodeBackend.$writeKey.withValue(nil) {
-                try await backend.write(.changeRecords(ChangeRecords(items)))
+                try await backend.write(.records(items))
             }
         } catch {
             backend.log.warning(

@@ -209,7 +209,7 @@ package struct ClusterBackupService: Sendable {
         {
             items.append(isExcluded ? included.delete(id) : try included.put(id, path))
         }
-        try await backend.write(.changeRecords(ChangeRecords(items)))
+        try await backend.write(.records(items))
         return APIReply(.noContent)
     }
 

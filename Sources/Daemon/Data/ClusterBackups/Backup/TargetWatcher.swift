@@ -98,7 +98,7 @@ struct TargetWatcher: Controller {
             .sealed(with: target.key)
         let item: ChangeRecords.Item = try StoredTarget.records.put(
             setup.stored.key, setup.stored.value, sealed: sealed, over: setup.stored)
-        try await backend.write(.changeRecords(ChangeRecords([item])))
+        try await backend.write(.records([item]))
         backend.log.notice(
             "the cluster's backups now use the credentials in the secret", metadata: ["secret": "\(secret)"])
         return true

@@ -25,7 +25,7 @@ struct ClusterRestores: Sendable {
 
     func forget(_ restore: StoredRestore) async throws {
         try await releaseImport(restore.record.value.id)
-        try await backend.writePrerequisite(.changeRecords(ChangeRecords(restore.deletion)))
+        try await backend.writePrerequisite(.records(restore.deletion))
     }
 
     /// Lets the schedules, git sources and declarations of imported namespaces run.

@@ -51,7 +51,7 @@ struct DeletedAppSearch: Sendable {
     func missing(_ directories: [DirectoryBackup]) async throws -> [DirectoryBackup] {
         guard !directories.isEmpty else { return [] }
         var missing: [DirectoryBackup] = directories
-        for node in try await backend.state.read({ try $0.nodes() }) where node.liveness != .down {
+        for node in try await backend.nodeRows() where node.liveness != .down {
             let call = ClusterBackupCall.inspectHostPaths(missing.map(\.path))
             let facts = try await backend.calls.ask(call, ofAny: node, deadline: .seconds(10)).hostPaths ?? []
             missing.removeAll { backup in facts.contains { $0.path == backup.path && $0.hasFiles } }

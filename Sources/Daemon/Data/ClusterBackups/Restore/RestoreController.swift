@@ -84,7 +84,7 @@ package struct RestoreController: Controller {
             items.append(try RestoreRecord.records.put(name, record, sealed: sealed, over: stored.record))
         }
         guard !items.isEmpty else { return .after(plan.state == .running ? .milliseconds(500) : .seconds(3)) }
-        do { try await backend.write(.changeRecords(ChangeRecords(items))) } catch
+        do { try await backend.write(.records(items)) } catch
             where error.hasCode(.preconditionFailed)
         {
             // A user has resumed the restore meanwhile. Every step is safe to repeat.

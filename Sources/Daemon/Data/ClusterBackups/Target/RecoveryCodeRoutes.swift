@@ -78,7 +78,7 @@ struct RecoveryCodeRoutes: Sendable {
             ).at("recovery_code")
         }
         let record = RecoveryConfirmation(at: Clock.now(), by: caller.name, fingerprint: fingerprint)
-        try await backend.write(.changeRecords(ChangeRecords([try RecoveryConfirmation.records.put(NoKey(), record)])))
+        try await backend.write(.records([try RecoveryConfirmation.records.put(NoKey(), record)]))
     }
 
     /// The key never travels to a node that is not a voter.

@@ -47,7 +47,7 @@ struct DataRemoval: Sendable {
             // A concurrent deploy has brought the database back.
             var state: DatabaseState = stored.state
             (state.discarded, state.removalGrant) = (nil, nil)
-            try await backend.write(.changeRecords(ChangeRecords([try stored.replaced(by: state)])))
+            try await backend.write(.records([try stored.replaced(by: state)]))
         }
         for volume in volumes where database == nil && !volume.deleting && volume.users.isEmpty {
             _ = try await backend.perform(as: DatabaseGrants.removal(of: stored)) {

@@ -353,7 +353,7 @@ struct DatabaseAdmission: ServiceOperator {
             guard let appSecret else { continue }
             passwords.append(try await put(appSecret, DatabaseSecrets.appURL(of: names, database: names.database)))
         }
-        let states: [Change] = records.isEmpty ? [] : [.changeRecords(ChangeRecords(records))]
+        let states: [Change] = records.isEmpty ? [] : [.records(records)]
         guard !states.isEmpty || !passwords.isEmpty else { return }
         let changes: [Change] = states + passwords + [deploy]
         let trial: Result<Void, any Error> = await CPUShare.value { [state = backend.state] in

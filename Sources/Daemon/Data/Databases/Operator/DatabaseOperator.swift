@@ -259,6 +259,6 @@ package struct DatabaseOperator: Controller {
             let app = ObjectKey(namespace: namespace, name: stored.state.app)
             items.append(ServiceRoles.records.delete(ObjectPart(app, stored.state.service)))
         }
-        try await backend.write(.changeRecords(ChangeRecords(items)))
+        try await backend.write(.records(items))
     }
 }

@@ -90,7 +90,7 @@ struct DatabaseSecrets: Sendable {
             guard !exists else { return }
             var state: DatabaseState = stored.state
             state.ownsAppSecret = true
-            try await backend.write(.changeRecords(ChangeRecords([try stored.replaced(by: state)])))
+            try await backend.write(.records([try stored.replaced(by: state)]))
         }
         var password: String?
         do { password = try await appPassword(of: database) } catch {
@@ -132,7 +132,7 @@ struct DatabaseSecrets: Sendable {
         else { return }
         let item: ChangeRecords.Item = try StoredState.records.put(
             stored.volume, stored.state, sealed: try key.seal(Self.newPassword()), over: stored.record)
-        try await backend.write(.changeRecords(ChangeRecords([item])))
+        try await backend.write(.records([item]))
     }
 
     /// Reads `NAME` or `NAME_FILE`, as the official image does.

@@ -202,7 +202,7 @@ package struct InstalledModels: Sendable {
                 volume.node.map { PutWeights.Place(volume: volume.key.name, node: $0) }
             }
         }
-        let asked = wanted.isEmpty ? try await backend.state.read { try $0.nodes() } : wanted
+        let asked = wanted.isEmpty ? try await backend.nodeRows() : wanted
         for node in wanted where node.liveness != .ready || node.availability != .active {
             throw Problem(
                 .conflict, "node `\(node.name)` is not responding or does not accept tasks",

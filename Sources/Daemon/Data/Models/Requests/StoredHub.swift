@@ -39,7 +39,7 @@ extension ModelHubs {
         ]
         // The list may be of another hub, or hold models that only the previous token could see.
         if !isSameHub || sealed != stored?.sealed { items.append(HubTopModels.record.delete(NoKey())) }
-        let index: UInt64 = try await backend.write(.changeRecords(ChangeRecords(items))).index
+        let index: UInt64 = try await backend.write(.records(items)).index
         return Written(value: try await hubSettings(), created: stored == nil, index: index)
     }
 
@@ -61,6 +61,6 @@ extension ModelHubs {
 
     package func deleteHubSettings() async throws -> UInt64 {
         let items: [ChangeRecords.Item] = [HubSettings.record.delete(NoKey()), HubTopModels.record.delete(NoKey())]
-        return try await backend.write(.changeRecords(ChangeRecords(items))).index
+        return try await backend.write(.records(items)).index
     }
 }

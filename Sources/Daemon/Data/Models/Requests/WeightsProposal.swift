@@ -19,7 +19,7 @@ extension InstalledModels {
         guard isNew else { return }
         let item: ChangeRecords.Item = try Self.modelTraits.put(AdmissionCheck.name(of: source), traits)
         try await backend.core.propose(
-            .changeRecords(ChangeRecords([item])),
+            .records([item]),
             as: .duty("model metadata"),
             deadline: NodeBackend.writeDeadline)
     }

@@ -44,7 +44,7 @@ package struct ClusterVolumes: Sendable {
     private func volumeViews(
         _ rows: [VolumeRow], measured: Bool, asking: Bool = true
     ) async throws -> [VolumeView] {
-        let nodes = Dictionary(keepingFirst: try await backend.state.read { try $0.nodes() }.map { ($0.id, $0) })
+        let nodes = Dictionary(keepingFirst: try await backend.nodeRows().map { ($0.id, $0) })
         let over = try await jobsThatEnded(among: rows)
         // A volume that has no node yet is on this one when there is no other.
         let unbound = nodes.count > 1 ? nil : backend.identity.id

@@ -319,7 +319,7 @@ package struct VolumeBackups: Sendable {
                 advice: "create it with \(content): \(set(secret.name))"
             ).at("bucket.credentials").about(Problem.Subject(kind: "secret", secret))
         }
-        if let record = choice.record { try await backend.writePrerequisite(.changeRecords(ChangeRecords([record]))) }
+        if let record = choice.record { try await backend.writePrerequisite(.records([record])) }
         if own?.bucket == access { return BucketUse(access: access) }
         try await backend.write(.putBackupPlace(PutBackupPlace(volume: key, place: place, bucket: access)))
         let old = PutBackupPlace(volume: key, place: place, bucket: own?.bucket, forgets: own == nil ? true : nil)

@@ -56,7 +56,7 @@ package enum ScanRoutes {
                 let settings: ScannerSettings = try sent.validated()
                 try ScanSubjects.check(scannerImage: settings.image ?? "")
                 let item: ChangeRecords.Item = try ScannerSettings.record.put(NoKey(), settings)
-                return try .json(settings, index: try await backend.write(.changeRecords(ChangeRecords([item]))).index)
+                return try .json(settings, index: try await backend.write(.records([item])).index)
             },
             .delete(ScanAPI.deleteScanner, dryRun: .unsupported) { request in
                 request.audit(action: "delete-scanner")

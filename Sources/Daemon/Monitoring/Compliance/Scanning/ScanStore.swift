@@ -51,7 +51,7 @@ struct ScanStore: Sendable {
     func deleteAll() async throws -> UInt64 {
         let item: ChangeRecords.Item = ScannerSettings.record.delete(NoKey())
         let names: [ScopedName] = try await backend.state.read { try $0.keys(ScanRecord.records) }
-        return try await backend.write(.changeRecords(ChangeRecords([item] + Self.deleting(names)))).index
+        return try await backend.write(.records([item] + Self.deleting(names))).index
     }
 
     private static func deleting(_ names: [ScopedName]) -> [ChangeRecords.Item] {

@@ -131,13 +131,13 @@ struct StoredSettings: Sendable {
     func delete(_ name: String, missing: Problem) async throws -> UInt64 {
         try await catchUp()
         guard try await version(of: name) != nil else { throw missing }
-        return try await backend.write(.changeRecords(ChangeRecords([TokenSession.sources.delete(name)]))).index
+        return try await backend.write(.records([TokenSession.sources.delete(name)])).index
     }
 
     /// Unchanged settings are not written again, so that their sessions continue.
     private func write<Key, Value>(_ item: ChangeRecords.Item, over old: StoredRecord<Key, Value>?) async throws {
         guard item.value != old?.text || item.sealed != old?.sealed else { return }
-        try await backend.write(.changeRecords(ChangeRecords([item])))
+        try await backend.write(.records([item]))
     }
 
     func clientSecrets(_ record: StoredProvider) async throws -> ClientSecrets {

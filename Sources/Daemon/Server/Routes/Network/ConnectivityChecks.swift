@@ -47,7 +47,7 @@ struct ConnectivityChecks: Sendable {
 
     /// Sends each node that is not down a request that it answers from memory.
     private func pingNodes() async throws -> [String: Test] {
-        let nodes: [NodeRow] = try await backend.state.read { try $0.nodes() }
+        let nodes: [NodeRow] = try await backend.nodeRows()
         return await withTaskGroup(of: (String, Test).self) { group in
             for node in nodes where node.liveness != .down {
                 group.addTask {

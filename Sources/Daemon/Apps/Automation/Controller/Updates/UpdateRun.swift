@@ -91,7 +91,7 @@ struct UpdateRun: Sendable {
             guard snapshot.stored.first(where: { $0.key == key })?.value != service.record else { continue }
             items.append(try UpdateRecord.records.put(key, service.record))
         }
-        if !items.isEmpty { try await backend.write(.changeRecords(ChangeRecords(items))) }
+        if !items.isEmpty { try await backend.write(.records(items)) }
     }
 
     /// Fails the running update if a route that worked before has stopped working.

@@ -183,7 +183,7 @@ struct NetworkRequests: Sendable {
 
     private func write(_ action: String, _ network: DockerNetwork, _ item: ChangeRecords.Item) async throws {
         try await request.audited("network-\(action)", .app, network.key) {
-            _ = try await catalog.backend.write(.changeRecords(ChangeRecords([item])))
+            _ = try await catalog.backend.write(.records([item]))
         }
         publish(action, network)
     }

@@ -109,7 +109,7 @@ package struct DockerVolumes: Sendable {
     private func write(_ items: [ChangeRecords.Item], _ request: DockerRequest) async throws {
         let act = Act(by: request.caller, what: "label", kind: .volume, namespace: request.namespace, name: "")
         try await RequestContext(caller: request.caller, act: act, isAudited: false).perform {
-            _ = try await catalog.backend.write(.changeRecords(ChangeRecords(items)))
+            _ = try await catalog.backend.write(.records(items))
         }
     }
 }
