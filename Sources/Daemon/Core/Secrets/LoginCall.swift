@@ -24,10 +24,7 @@ package struct LoginResponder: Sendable {
 
     /// - Throws: `forbidden` for a caller that is not in the cluster now; `conflict` where this node cannot do it.
     package func answer(_ call: LoginCall, for member: MemberID) async throws -> SealCall.Answer {
-        let (nodes, membership) = try await state.read { (try $0.nodes(), try $0.meta().configuration.membership) }
-        guard nodes.contains(where: { $0.member == member }), !membership.removed.contains(member) else {
-            throw Problem(.forbidden, "Raft member \(member) does not belong to this cluster")
-        }
+        try await state.read { try $0.requireMember(member) }
         switch call {
         case .open(let registry, let version):
             let row = try await state.read { try $0.registryLogin(registry) }

@@ -31,8 +31,7 @@ package struct SecretResponder: Sendable {
     /// - Throws: `forbidden` for a caller that has no task with it; `conflict` where this node cannot do it.
     package func answer(_ call: SecretCall, for member: MemberID) async throws -> SealCall.Answer {
         let row = try await state.read { view -> SecretVersionRow? in
-            guard let node = try view.nodes().first(where: { $0.member == member }),
-                try !view.meta().configuration.membership.removed.contains(member)
+            guard let node = try view.currentNode(member)
             else { return nil }
             if call.candidate != nil { return try view.secret(call.secret, version: call.version) }
             let isNeeded = try view.livingTasks(node: node.id).contains { task in

@@ -3,6 +3,7 @@ internal import DaemonSupport
 package import Model
 internal import Raft
 internal import Replication
+internal import Secrets
 internal import Store
 
 /// What nodes ask one another about files of models.
@@ -77,8 +78,7 @@ struct WeightsResponder: Sendable {
     /// - Throws: `forbidden` for a caller that does not fetch them; `conflict` where this node cannot do it.
     private func token(of weights: ObjectKey, for member: MemberID) async throws -> ModelCall.Answer {
         let sealed = try await state.read { view -> String? in
-            guard let node = try view.nodes().first(where: { $0.member == member }),
-                try !view.meta().configuration.membership.removed.contains(member),
+            guard let node = try view.currentNode(member),
                 try view.weightsVolumes(of: weights).contains(where: { $0.node == node.id && $0.phase == .fetching })
             else { return nil }
             return try view.sealedHubToken(of: weights)

@@ -82,11 +82,7 @@ struct VariableStore: Sendable {
 
     /// Answers a node without the cluster key.
     func open(for member: MemberID) async throws -> Secret? {
-        let isMember: Bool = try await backend.state.read { view in
-            try view.nodes().contains { $0.member == member }
-                && !view.meta().configuration.membership.removed.contains(member)
-        }
-        guard isMember else { throw Problem(.forbidden, "Raft member \(member) does not belong to this cluster") }
+        try await backend.state.read { try $0.requireMember(member) }
         // The other node merges a change into the answer, so that must not be outdated.
         try await backend.readBarrier(.linearizable)
         return try await sealed().map(open)

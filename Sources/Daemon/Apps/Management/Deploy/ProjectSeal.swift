@@ -84,9 +84,7 @@ package struct ProjectSeal: Sendable {
     /// For a node without the cluster key.
     private func open(_ app: ObjectKey, _ release: Int, for member: MemberID) async throws -> Secret {
         let sealed: String? = try await backend.state.read { view in
-            guard try view.nodes().contains(where: { $0.member == member }),
-                try !view.meta().configuration.membership.removed.contains(member)
-            else { throw Problem(.forbidden, "Raft member \(member) does not belong to this cluster") }
+            try view.requireMember(member)
             let key: ObjectPart = ObjectPart(app, "\(release)")
             return try view.get(ReleaseProject.records, key)?.sealed ?? view.get(Self.remains, key)?.sealed
         }

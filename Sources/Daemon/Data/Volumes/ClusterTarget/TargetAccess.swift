@@ -43,8 +43,7 @@ package enum TargetCall: NodeCall {
         calls.register(Self.self) { call, member in
             guard case .openBackupTarget(let place, let namespace, let toWrite) = call else { return Answer() }
             let record = try await state.read { view in
-                guard let node = try view.nodes().first(where: { $0.member == member }),
-                    try !view.meta().configuration.membership.removed.contains(member),
+                guard let node = try view.currentNode(member),
                     try view.isBackupCredential(
                         ObjectKey(namespace: namespace, name: BucketAccess.ofCluster.credentials), on: node.id)
                         || view.livingTasks(node: node.id).contains(where: { $0.app.namespace == namespace })

@@ -4,6 +4,7 @@ internal import DaemonSupport
 package import Model
 internal import Raft
 package import Replication
+internal import Secrets
 internal import Store
 
 /// Calls about log targets.
@@ -37,14 +38,10 @@ extension LogTargetCall {
     private static func settings(_ name: String, for member: MemberID, _ state: StateMachine, _ files: ClusterFiles)
         async throws -> SecretBytes
     {
-        let (rows, isHere) = try await state.read { view in
-            (
-                try view.logTargets(),
-                try view.nodes().contains { $0.member == member }
-                    && !view.meta().configuration.membership.removed.contains(member)
-            )
+        let rows = try await state.read { view in
+            try view.requireMember(member)
+            return try view.logTargets()
         }
-        guard isHere else { throw Problem(.forbidden, "Raft member \(member) does not belong to this cluster") }
         guard let row = rows.first(where: { $0.name == name }) else {
             throw Problem(.notFound, "no log target \(Validation.shown(name))")
         }

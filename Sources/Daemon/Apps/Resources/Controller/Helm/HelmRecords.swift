@@ -169,11 +169,7 @@ struct HelmRecords: Sendable {
     }
 
     func answer(_ call: HelmCall, for member: MemberID) async throws -> HelmCall.Answer {
-        let isMember: Bool = try await backend.state.read { view in
-            try view.nodes().contains { $0.member == member }
-                && !view.meta().configuration.membership.removed.contains(member)
-        }
-        guard isMember else { throw Problem(.forbidden, "Raft member \(member) does not belong to this cluster") }
+        try await backend.state.read { try $0.requireMember(member) }
         switch call {
         case .openHelmRevision(let name): return HelmCall.Answer(text: try open(try await sealedContent(name)))
         }
