@@ -145,14 +145,7 @@ package struct HubReader: Sendable {
 
     /// - Parameter silence: why none of them is asked.
     private func refresh(_ questions: [HubCatalogue.Question], unless silence: Reason?) async -> [Refreshed] {
-        await withTaskGroup(of: (Int, Refreshed).self) { group in
-            for (number, question) in questions.enumerated() {
-                group.addTask { (number, await refresh(question, unless: silence)) }
-            }
-            var results: [Int: Refreshed] = [:]
-            for await (number, result) in group { results[number] = result }
-            return questions.indices.compactMap { results[$0] }
-        }
+        await questions.concurrentMap { question in await refresh(question, unless: silence) }
     }
 
     private func refresh(_ question: HubCatalogue.Question, unless silence: Reason?) async -> Refreshed {

@@ -214,10 +214,7 @@ package struct VolumeBackupWork: Sendable {
             Set(try view.backupPlaces(namespace: key.namespace, volume: key.name).map(\.place))
                 .union(try view.volumeBackups(of: key).map(\.rule.directory))
         }
-        return await withTaskGroup(of: SeenBackups.self) { group in
-            for place in found { group.addTask { await look(key, in: place) } }
-            return await group.reduce(into: [SeenBackups]()) { $0.append($1) }
-        }.sorted { $0.place < $1.place }
+        return await found.concurrentMap { await look(key, in: $0) }.sorted(on: \.place)
     }
 
     private func look(_ key: ObjectKey, in place: String) async -> SeenBackups {

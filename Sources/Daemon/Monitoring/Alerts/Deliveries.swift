@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Findings
+internal import Idioms
 internal import Logging
 internal import Model
 internal import Store
@@ -98,12 +99,9 @@ final class Deliveries: Sendable {
         let due = alerts.filter { Self.isDue($0, now: now) && !incidents.holdsBack($0, now: now) }
         guard !due.isEmpty else { return nil }
         let wanted: [AlertRow] = due.filter { !namespaces.contains($0.alert.namespace) }
-        let rounds = await withTaskGroup(of: Round.self) { group -> [Round] in
-            for target in targets where target.topics.contains(.alerts) {
-                let own = told.filter { $0.target == target.name }
-                group.addTask { await self.tellOne(wanted, incidents, told: own, to: target, now: now, by: send) }
-            }
-            return await group.reduce(into: []) { $0.append($1) }
+        let rounds: [Round] = await targets.filter { $0.topics.contains(.alerts) }.concurrentMap { target in
+            let own = told.filter { $0.target == target.name }
+            return await self.tellOne(wanted, incidents, told: own, to: target, now: now, by: send)
         }
         let heard = rounds.flatMap(\.heard), waiting = Set(rounds.flatMap(\.waiting))
         let done = due.map(\.alert.id).filter { !waiting.contains($0) }

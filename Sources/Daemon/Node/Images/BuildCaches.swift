@@ -48,15 +48,10 @@ package struct BuildCaches: Sendable {
     package func sizes(of entries: [Entry]) async -> [String: Int64] {
         guard let root else { return [:] }
         let end = ContinuousClock.now + Self.measuringLimit
-        return await withTaskGroup(of: (String, Int64).self) { group in
-            var sizes: [String: Int64] = [:]
-            for (index, entry) in entries.enumerated() {
-                if index >= Self.measuredAtOnce, let (name, bytes) = await group.next() { sizes[name] = bytes }
-                group.addTask { (entry.name, await Thread.value { Self.bytes(in: "\(root)/\(entry.name)", by: end) }) }
-            }
-            for await (name, bytes) in group { sizes[name] = bytes }
-            return sizes
+        let sizes: [(String, Int64)] = await entries.concurrentMap(atOnce: Self.measuredAtOnce) { entry in
+            (entry.name, await Thread.value { Self.bytes(in: "\(root)/\(entry.name)", by: end) })
         }
+        return Dictionary(keepingFirst: sizes)
     }
 
     /// Ends the cache's builder if that is idle.

@@ -38,13 +38,8 @@ struct ClusterSearch: Sendable {
             where !addresses.contains(address) { addresses.append(address) }
         }
         let client: HTTPClient = HTTPClient(transfersMax: 2 * LookupResult.addressesMax)
-        var identities: [String: ClusterChoice.Identity] = [:]
-        await withTaskGroup(of: (String, ClusterChoice.Identity).self) { group in
-            for address in addresses { group.addTask { (address, await identify(address, client)) } }
-            for await (address, identity) in group { identities[address] = identity }
-        }
-        let candidates: [ClusterChoice.Candidate] = addresses.compactMap { address in
-            identities[address].map { ClusterChoice.Candidate(address: address, identity: $0) }
+        let candidates: [ClusterChoice.Candidate] = await addresses.concurrentMap { address in
+            ClusterChoice.Candidate(address: address, identity: await identify(address, client))
         }
         return try ClusterChoice.choose(candidates, clusterID: request.clusterId, faults: results.flatMap(\.faults))
     }

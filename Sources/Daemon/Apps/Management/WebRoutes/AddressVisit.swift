@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import HTTPClient
+internal import Idioms
 internal import Model
 
 /// Connects to the addresses of a domain as a browser does, and finds out who answers there.
@@ -42,19 +43,15 @@ struct AddressVisit: Sendable {
         let allowed: [IPAddress] = found.filter { address in !Self.linkLocal.contains { $0.contains(address) } }
         let addresses: [IPAddress] = Array(allowed.prefix(Self.addressesMax))
         let hasIPv4: Bool = addresses.contains { $0.v4 != nil }
-        return await withTaskGroup(of: Step?.self) { group in
-            for address in addresses {
-                group.addTask {
-                    async let plain: Reply = visit(address, isSecure: false)
-                    let secure: Reply? = usesHTTPS ? await visit(address, isSecure: true) : nil
-                    let first: Reply = await plain
-                    // This node may have no IPv6 of its own, which says nothing about visitors.
-                    if hasIPv4, address.v6 != nil, first.outcome == .unreachable { return nil }
-                    return step(address, plain: first, secure: secure)
-                }
-            }
-            return await group.reduce(into: []) { $0 += $1.map { [$0] } ?? [] }.sorted { $0.what < $1.what }
+        let steps: [Step?] = await addresses.concurrentMap { address in
+            async let plain: Reply = visit(address, isSecure: false)
+            let secure: Reply? = usesHTTPS ? await visit(address, isSecure: true) : nil
+            let first: Reply = await plain
+            // This node may have no IPv6 of its own, which says nothing about visitors.
+            if hasIPv4, address.v6 != nil, first.outcome == .unreachable { return nil }
+            return step(address, plain: first, secure: secure)
         }
+        return steps.compactMap { $0 }.sorted(on: \.what)
     }
 
     /// Pure.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import Idioms
 internal import Logging
 package import Model
 package import Store
@@ -50,18 +51,10 @@ struct DatabaseFinder: Sendable {
     /// Asks the nodes for the databases in the directories of these writers.
     /// - Returns: nothing for a directory that cannot be read in time. The specs alone then decide.
     func databases(in writers: [FileWriter], within deadline: Duration) async -> [DatabaseFiles] {
-        await withTaskGroup(of: DatabaseFiles?.self) { group in
-            for writer in writers.prefix(Self.searchesMax) {
-                group.addTask {
-                    await result(within: deadline) { await database(in: writer, within: deadline) } ?? nil
-                }
-            }
-            var found: [DatabaseFiles] = []
-            for await files in group {
-                if let files { found.append(files) }
-            }
-            return found.sorted { "\($0.directory)" < "\($1.directory)" }
+        let found: [DatabaseFiles?] = await writers.prefix(Self.searchesMax).concurrentMap { writer in
+            await result(within: deadline) { await database(in: writer, within: deadline) } ?? nil
         }
+        return found.compactMap { $0 }.sorted { "\($0.directory)" < "\($1.directory)" }
     }
 
     private func database(in writer: FileWriter, within deadline: Duration) async -> DatabaseFiles? {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
+internal import Idioms
 package import Logging
 package import Model
 internal import Orchestrator
@@ -166,21 +167,16 @@ package final class NodeCalls: Sendable {
     package func answers<Call: NodeCall>(
         to call: Call, of nodes: [NodeRow], deadline: Duration
     ) async -> [(node: NodeRow, answer: Result<Call.Answer, any Error>)] {
-        let answers = await withTaskGroup(of: (Int, Result<Call.Answer, any Error>).self) { group in
-            for (index, node) in nodes.enumerated() {
-                group.addTask { [self] in
-                    do {
-                        let answer =
-                            node.id == own
-                            ? try await carryOut(call, for: node.member)
-                            : try await ask(call, of: node, deadline: deadline)
-                        return (index, .success(answer))
-                    } catch { return (index, .failure(error)) }
-                }
-            }
-            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+        let answers: [Result<Call.Answer, any Error>] = await nodes.concurrentMap { [self] node in
+            do {
+                let answer =
+                    node.id == own
+                    ? try await carryOut(call, for: node.member)
+                    : try await ask(call, of: node, deadline: deadline)
+                return .success(answer)
+            } catch { return .failure(error) }
         }
-        return nodes.enumerated().compactMap { index, node in answers[index].map { (node, $0) } }
+        return zip(nodes, answers).map { (node: $0, answer: $1) }
     }
 
 }

@@ -4,6 +4,7 @@ package import Backend
 internal import DatabasePlan
 internal import FeatureAPI
 package import Findings
+internal import Idioms
 internal import Model
 internal import Store
 
@@ -29,18 +30,12 @@ extension FindingFeature {
 
     /// Nil for a database about which the leader did not answer in time.
     private static func views(of databases: [Database], _ backend: NodeBackend) async -> [DatabaseView?] {
-        let views: [Int: DatabaseView] = await withTaskGroup(of: (Int, DatabaseView?).self) { group in
-            for (place, database) in databases.enumerated() {
-                group.addTask {
-                    let found = await result(within: .milliseconds(1_200)) {
-                        await DatabaseRoutes.views(of: [database], backend)
-                    }
-                    return (place, found?.first)
-                }
+        await databases.concurrentMap { database in
+            let found = await result(within: .milliseconds(1_200)) {
+                await DatabaseRoutes.views(of: [database], backend)
             }
-            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+            return found?.first
         }
-        return databases.indices.map { views[$0] }
     }
 }
 

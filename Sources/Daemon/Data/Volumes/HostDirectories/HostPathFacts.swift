@@ -36,12 +36,7 @@ package struct HostPathFacts: Hashable, Codable, Sendable {
 
     /// Leaves out the paths that cannot be read in time, such as those on a share whose server is down.
     package static func read(_ paths: [String]) async -> [HostPathFacts] {
-        await withTaskGroup(of: HostPathFacts?.self) { group in
-            for path in Set(paths) { group.addTask { await readInTime(path) } }
-            var found: [HostPathFacts] = []
-            for await case let facts? in group { found.append(facts) }
-            return found
-        }
+        await Set(paths).concurrentMap { await readInTime($0) }.compactMap { $0 }
     }
 
     private static func readInTime(_ path: String) async -> HostPathFacts? {

@@ -48,19 +48,13 @@ struct ConnectivityChecks: Sendable {
     /// Sends each node that is not down a request that it answers from memory.
     private func pingNodes() async throws -> [String: Test] {
         let nodes: [NodeRow] = try await backend.nodeRows()
-        return await withTaskGroup(of: (String, Test).self) { group in
-            for node in nodes where node.liveness != .down {
-                group.addTask {
-                    let test: Test = await Self.timed(failure: "the node does not respond") {
-                        _ = try await backend.calls.ask(NetworkCall.obstacles, ofAny: node, deadline: Self.deadline)
-                    }
-                    return (node.name, test)
-                }
+        let tests: [(String, Test)] = await nodes.filter { $0.liveness != .down }.concurrentMap { node in
+            let test: Test = await Self.timed(failure: "the node does not respond") {
+                _ = try await backend.calls.ask(NetworkCall.obstacles, ofAny: node, deadline: Self.deadline)
             }
-            var tests: [String: Test] = [:]
-            for await (name, test) in group { tests[name] = test }
-            return tests
+            return (node.name, test)
         }
+        return Dictionary(keepingFirst: tests)
     }
 
     /// Without a hub there is no name to resolve, so the test reports how the queries of containers went.
