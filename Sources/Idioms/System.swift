@@ -15,3 +15,11 @@ public func fileContents(_ path: String) -> Data? { FileManager.default.contents
 public func directoryEntries(_ path: String) -> [String] {
     (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
 }
+
+/// Creates a directory and its missing parents.
+public func createDirectories(_ path: String) throws {
+    try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
+}
+
+/// Deletes a file or a tree, for a caller that can go on if it stays.
+public func removeIfPossible(_ path: String) { try? FileManager.default.removeItem(atPath: path) }

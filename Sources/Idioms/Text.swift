@@ -11,3 +11,8 @@ extension Character {
         isASCII && (isLetter || isNumber || signs.contains(self))
     }
 }
+
+extension Sequence {
+    /// For messages: each element in backticks, with commas between them.
+    public var quotedList: String { map { "`\($0)`" }.joined(separator: ", ") }
+}

@@ -35,7 +35,7 @@ struct ExtensionEntry {
     static func advice(for key: String, _ keys: [String]) -> String {
         let nearest: String? = key.isEmpty ? nil : Suggestion.nearest(to: synonyms[key] ?? key, among: keys)
         return nearest.map { "did you mean `\($0)`?" }
-            ?? "valid keys are \(keys.map { "`\($0)`" }.joined(separator: ", "))"
+            ?? "valid keys are \(keys.quotedList)"
     }
 
     /// The message of any error that reading or validating an entry throws.

@@ -120,7 +120,7 @@ struct ChartRenderer: Sendable {
     /// - Returns: the chart's directory, relative to the private one.
     private func unpack(_ archive: String, _ helm: HelmProgram) async throws -> String {
         let target: String = "\(helm.directory)/chart"
-        try FileManager.default.createDirectory(atPath: target, withIntermediateDirectories: true)
+        try createDirectories(target)
         do {
             let pump: FilePump = try FilePump.unpacking(into: target)
             try pump.write(Array(try Data(contentsOf: URL(filePath: archive))))

@@ -16,7 +16,7 @@ struct ChartSource: Sendable {
     /// - Returns: the path of the packaged chart.
     func archive() throws -> String {
         let target: String = "\(helm.directory)/archive"
-        try FileManager.default.createDirectory(atPath: target, withIntermediateDirectories: true)
+        try createDirectories(target)
         var status: stat = stat()
         let isLocal: Bool = options.repo == nil && stat(chart, &status) == 0
         let keyring: [String] = options.keyring.map { ["--keyring=\($0)"] } ?? []

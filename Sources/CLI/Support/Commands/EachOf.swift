@@ -67,5 +67,5 @@ package enum EachOf {
     }
 
     /// `a`, `b`
-    package static func list(_ names: [String]) -> String { names.map { "`\($0)`" }.joined(separator: ", ") }
+    package static func list(_ names: [String]) -> String { names.quotedList }
 }

@@ -22,7 +22,7 @@ package final class BuildDirectory: Sendable {
     }
 
     static func removeAll(_ configuration: DaemonConfiguration) {
-        try? FileManager.default.removeItem(atPath: root(configuration))
+        removeIfPossible(root(configuration))
     }
 
     package init(_ configuration: DaemonConfiguration) throws {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Idioms
 internal import Model
 internal import Store
 
@@ -64,7 +65,7 @@ enum RollbackGaps {
         }
         if let paths = ServiceSpec.hostPathsText(of: got) { reasons.append(Reason(.rolledBack, paths)) }
         if !routes.isEmpty {
-            let names = routes.prefix(5).map { "`\($0)`" }.joined(separator: ", ")
+            let names = routes.prefix(5).quotedList
             reasons.append(
                 Reason(
                     .rolledBack, "routes outside the release are not rolled back; these changed after it: \(names)",

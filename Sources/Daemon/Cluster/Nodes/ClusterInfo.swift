@@ -108,7 +108,7 @@ package struct ClusterInfo: Sendable {
         guard taken.isEmpty else {
             throw Problem(
                 .portConflict,
-                "UDP port \(port) is used by another program on \(taken.map { "`\($0)`" }.joined(separator: ", "))",
+                "UDP port \(port) is used by another program on \(taken.quotedList)",
                 hint: "run `ss -ulnp sport = \(port)` there to find the program, or choose another port"
             ).at("overlay_port")
         }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
-internal import FoundationEssentials
 internal import Glibc
 
 /// The resources that this process uses, as the kernel reports them.

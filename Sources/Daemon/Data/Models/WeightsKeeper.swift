@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HTTPClient
+internal import Idioms
 package import Logging
 package import Model
 internal import Orchestrator
@@ -225,7 +226,7 @@ package struct WeightsKeeper: NodeLoop {
                 let bytes = try await seal.open(ModelCall.weights(.token(weights)), result: { $0.secret }) {
                     try WeightsResponder.open(sealed, seal.files)
                 }
-                return Secret(String(decoding: bytes.bytes, as: UTF8.self))
+                return Secret(String(utf8: bytes.bytes))
             } catch let found as ClusterSeal.Fault { fault = found }
             try await Task.sleep(for: Self.tokenPause)
         }
@@ -292,7 +293,7 @@ package struct WeightsKeeper: NodeLoop {
             // Whoever reads of damage may install the model again at once: the state knows it first.
             defer { desk.end(check: row.key, damaged: damaged) }
             if !damaged.isEmpty {
-                let names = damaged.prefix(3).map { "`\($0)`" }.joined(separator: ", ")
+                let names = damaged.prefix(3).quotedList
                 // Installed once more, only these are fetched.
                 let install: FixAction = FixAction(
                     .modelInstall, [weights.source.model], namespace: row.key.namespace,

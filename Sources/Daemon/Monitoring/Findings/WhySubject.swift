@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 internal import BaseText
+internal import Idioms
 package import Model
 internal import Orchestrator
 package import Store
@@ -72,7 +73,7 @@ package struct WhySubject: Sendable {
         func key(_ name: String) -> ObjectKey { ObjectKey(namespace: namespace, name: name) }
         func used(_ kind: String, _ name: String, where uses: (ServiceSpec) -> Bool) -> WhySubject {
             let users: [String] = Set(services.filter { uses($0.spec) }.map(\.app.name)).sorted()
-            let names: String = users.prefix(8).map { "`\($0)`" }.joined(separator: ", ")
+            let names: String = users.prefix(8).quotedList
             return WhySubject(
                 kind, key(name), "is used by \(plural(users.count, "app"))\(users.isEmpty ? "" : ": \(names)")",
                 apps: users)
@@ -140,10 +141,10 @@ package struct WhySubject: Sendable {
 
     /// One subject for all paths of a domain.
     private static func routes(_ rows: [WebRouteRow]) -> [WhySubject] {
-        Dictionary(grouping: rows, by: \.address.domain).sorted { $0.key < $1.key }.map { domain, rows in
+        Dictionary(grouping: rows, by: \.address.domain).sorted(on: \.key).map { domain, rows in
             let goals: [WebShare] = rows.flatMap(\.spec.goals)
             let (namespace, apps): (String, [String]) = (rows[0].namespace, Set(goals.map(\.app)).sorted())
-            var state: String = "points to app \(apps.map { "`\($0)`" }.joined(separator: ", "))"
+            var state: String = "points to app \(apps.quotedList)"
             if rows.count == 1, let target = rows[0].spec.redirect { state = "redirects to \(target)" }
             var subject = WhySubject("route", ObjectKey(namespace: namespace, name: domain), state, apps: apps)
             subject.parts = rows.filter { $0.spec.redirect == nil }.flatMap(\.spec.goals).map {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerRuntime
 internal import DaemonSupport
-internal import FoundationEssentials
 internal import Glibc
 package import Model
 internal import Replication

@@ -33,7 +33,7 @@ package final class SimulatedVolumes: VolumeDriver {
         let path = try path(key)
         try await pool.runIfActive {
             try Self.attempt("create", key) {
-                try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
+                try createDirectories(path)
             }
         }
         return VolumeState(path: path, isSeeded: state.withLock { $0.seeded.contains(key) })
@@ -59,7 +59,7 @@ package final class SimulatedVolumes: VolumeDriver {
         try await pool.runIfActive { [self] in
             try state.withLock { _ in
                 try Self.attempt("label", key) {
-                    try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
+                    try createDirectories(path)
                     try Self.write(label, of: path)
                 }
             }
@@ -87,7 +87,7 @@ package final class SimulatedVolumes: VolumeDriver {
         try await pool.runIfActive {
             try Self.attempt("prepare", key) {
                 if pathExists(staged) { try FileManager.default.removeItem(atPath: staged) }
-                try FileManager.default.createDirectory(atPath: staged, withIntermediateDirectories: true)
+                try createDirectories(staged)
             }
         }
         return staged
@@ -156,7 +156,7 @@ package final class SimulatedVolumes: VolumeDriver {
             try state.withLock { state in
                 guard !pathExists(target) else { return }
                 try Self.attempt("set aside", key) {
-                    try FileManager.default.createDirectory(atPath: old, withIntermediateDirectories: true)
+                    try createDirectories(old)
                     try FileManager.default.moveItem(atPath: old, toPath: target)
                     Self.moveLabel(of: old, to: target)
                 }

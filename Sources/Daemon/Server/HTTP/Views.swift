@@ -167,7 +167,7 @@ package enum Views {
         guard !task.status.state.isTerminal, let node = silent[task.node] else { return nil }
         var message = "node `\(node)` is not responding, so the state of the task is unknown"
         if let replica = task.replica, task.spec.hasReplicaVolumes {
-            let volumes = task.spec.volumes(of: [replica]).map { "`\($0)`" }.joined(separator: ", ")
+            let volumes = task.spec.volumes(of: [replica]).quotedList
             message += "; replica \(replica) is waiting for that node, which has its data (\(volumes))"
         }
         return Reason(.nodeDown, message, hint: "run `hivemind why node \(node)` to see the cause")

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
 internal import Glibc
 internal import Idioms
 package import Model
@@ -20,7 +19,7 @@ package struct DataDirectory: Sendable {
     /// - Returns: a function that publishes the hub's URL.
     package func lock() throws(Problem) -> @Sendable (String) -> Bool {
         umask(0o077)
-        do { try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true) } catch {
+        do { try createDirectories(path) } catch {
             throw Problem(.internal, "cannot create the directory \(path)", hint: "check the path and its permissions")
         }
         let descriptor = open(lockPath, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)

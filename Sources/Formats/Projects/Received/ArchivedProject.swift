@@ -24,7 +24,7 @@ package struct ArchivedProject: Sendable {
         // A path with `..` must not pass for a path of the nodes.
         let parent: String = scratch + String(repeating: "/_", count: 32)
         let directory: String = "\(parent)/\(unpacked == job.folder ? name : PathText.name(of: unpacked))"
-        try FileManager.default.createDirectory(atPath: parent, withIntermediateDirectories: true)
+        try createDirectories(parent)
         try FileManager.default.moveItem(atPath: unpacked, toPath: directory)
         self.directory = directory
         let outer: LocalFiles = LocalFiles.real

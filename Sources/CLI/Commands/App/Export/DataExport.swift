@@ -44,7 +44,7 @@ struct DataExport {
             do { try await export.write() } catch {
                 // Half of the data must not pass for an export.
                 for name in ["data", "files", "images"] {
-                    try? FileManager.default.removeItem(atPath: "\(directory)/\(name)")
+                    removeIfPossible("\(directory)/\(name)")
                 }
                 throw error
             }
@@ -102,7 +102,7 @@ struct DataExport {
 
     /// Unpacks a tar stream with its owners.
     private func unpack(into folder: String, _ read: (SessionClient.Streams) async throws -> Int) async throws {
-        try FileManager.default.createDirectory(atPath: "\(directory)/\(folder)", withIntermediateDirectories: true)
+        try createDirectories("\(directory)/\(folder)")
         let pump: FilePump = try FilePump.unpacking(
             into: "\(directory)/\(folder)", TarReader.Options(isContent: true, keepsOwner: true))
         let faults = CopyFaults()
@@ -154,7 +154,7 @@ struct DataExport {
         for name in variables {
             spec.environment[name] = String(utf8: try LocalFiles.real.read("\(directory)/\(folder)/.variables/\(name)"))
         }
-        try? FileManager.default.removeItem(atPath: "\(directory)/\(folder)/.variables")
+        removeIfPossible("\(directory)/\(folder)/.variables")
         let references = VariableReferences(
             spec.options?.expand ?? [], environment: spec.environment.map { "\($0)=\($1)" })
         spec.environment = spec.environment.mapValues { references.expand([$0])?.first ?? $0 }
@@ -190,8 +190,7 @@ struct DataExport {
             if volumes.insert(volume).inserted {
                 output.note("exporting volume \(source)")
                 let isUsed: Bool = try await !client.call(VolumeAPI.get, source).value.node.isEmpty
-                try FileManager.default.createDirectory(
-                    atPath: "\(directory)/\(folder)", withIntermediateDirectories: true)
+                try createDirectories("\(directory)/\(folder)")
                 if isUsed {
                     try await unpack(into: folder) {
                         try await SessionClient(client: client).run(.read, volume: source, $0)

@@ -25,8 +25,8 @@ enum ImageContext {
     /// - Returns: the image's `config`, which the Dockerfile leaves out.
     static func write(_ image: String, to directory: String, _ client: Client) async throws -> JSONValue {
         let saved: String = "\(directory)/saved"
-        try FileManager.default.createDirectory(atPath: saved, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: saved) }
+        try createDirectories(saved)
+        defer { removeIfPossible(saved) }
         let pump: FilePump = try FilePump.unpacking(into: saved)
         try await client.pieces(ImageAPI.archive, query: [("name", image)], timeout: .seconds(24 * 3_600)) {
             try pump.write($0)

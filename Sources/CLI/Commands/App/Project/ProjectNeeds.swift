@@ -4,7 +4,6 @@ internal import APIModel
 internal import CommandSupport
 internal import Console
 internal import FeatureAPI
-internal import FoundationEssentials
 internal import Glibc
 internal import Model
 internal import Projects
@@ -27,7 +26,7 @@ extension ProjectPlan {
     /// Paths that are mounted and not there, as Docker does it.
     func makeDirectories() throws(CLIError) {
         for path in directories {
-            do { try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true) } catch {
+            do { try createDirectories(path) } catch {
                 throw CLIError(
                     .general, "cannot create the bind mount source `\(path)`: \(errorText(errno))")
             }

@@ -73,7 +73,7 @@ struct DevCluster: Codable {
 
     /// Makes namespaces and links and starts the daemons; they are alone.
     func start(program: String, runtime: String) throws {
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        try createDirectories(directory)
         try JSON.encode(self, pretty: true).write(to: URL(filePath: "\(directory)/\(Self.fileName)"))
         let gateway = (nodes[0].address.split(separator: ".").dropLast() + ["254"]).joined(separator: ".")
         try HostCommand.run("ip", "link", "add", bridge, "type", "bridge")

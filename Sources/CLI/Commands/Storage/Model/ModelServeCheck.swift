@@ -72,7 +72,7 @@ struct ModelServeCheck: Sendable {
         }
         let installed = try await client.call(WeightsAPI.list).value.items
         guard missing.isEmpty else {
-            let all = missing.prefix(5).map { "`\($0)`" }.joined(separator: ", ")
+            let all = missing.prefix(5).quotedList
             return [
                 Item(
                     "weights", .fail, "no volume \(all)\(missing.count > 5 ? " and others" : "")",

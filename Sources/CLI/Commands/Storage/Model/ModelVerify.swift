@@ -52,7 +52,7 @@ struct ModelVerify: AsyncParsableCommand {
         for volume in view.volumes {
             let place = "volume `\(volume.volume)` on `\(volume.node)`"
             if let damaged = volume.check?.damaged, !damaged.isEmpty {
-                let names = damaged.prefix(5).map { "`\($0)`" }.joined(separator: ", ")
+                let names = damaged.prefix(5).quotedList
                 throw CLIError(
                     .general, "\(place) has \(plural(damaged.count, "damaged or missing file")): \(names)",
                     hint:

@@ -24,7 +24,7 @@ struct LaptopCopy: Sendable {
         (self.source, self.laptop, directory) = (
             source, laptop, "\(parent)/\(String(StableHash.of(key.utf8), radix: 36))"
         )
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        try createDirectories(directory)
         chmod(parent, 0o700)
         guard FileLock.acquire(open(directory, O_RDONLY | O_CLOEXEC), within: .seconds(1_800)) else {
             throw CLIError(.timeout, "another command still uses the files of `\(source)`", hint: "try again")
@@ -35,7 +35,7 @@ struct LaptopCopy: Sendable {
             guard stat("\(parent)/\(name)", &info) == 0, Double(time(nil) - info.st_mtim.tv_sec) > Self.keptSeconds
             else { continue }
             unlink("\(parent)/\(name).json")
-            try? FileManager.default.removeItem(atPath: "\(parent)/\(name)")
+            removeIfPossible("\(parent)/\(name)")
         }
     }
 
@@ -54,7 +54,7 @@ struct LaptopCopy: Sendable {
         // An interrupted transfer may leave any of these behind.
         let pending: [String: String] = known.merging((stale + needed).map { ($0, "") }) { $1 }
         try JSON.encodeExact(pending).write(to: record, options: .atomic)
-        for path in stale.sorted() { try? FileManager.default.removeItem(atPath: "\(directory)/\(path)") }
+        for path in stale.sorted() { removeIfPossible("\(directory)/\(path)") }
         let (connection, root): (Int32, Int32) = (
             try laptop.open("pack", [source] + needed), open(directory, O_RDONLY | O_CLOEXEC)
         )

@@ -142,7 +142,7 @@ package struct Diagnoses: Sendable {
             }
         }
         var unchecked: [String] = gaps.sorted(on: \.key).map { why, names in
-            let listed: String = names.sorted().prefix(8).map { "`\($0)`" }.joined(separator: ", ")
+            let listed: String = names.sorted().prefix(8).quotedList
             return "node \(listed)\(names.count > 8 ? " and \(names.count - 8) more" : "") (\(why))"
         }
         if others.count > Self.otherNodesMax {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerRuntime
+internal import Idioms
 internal import Model
 internal import Store
 
@@ -22,7 +23,7 @@ extension ImageChoice {
             guard !others.isEmpty else { throw problem }
             var told = problem
             told.hint =
-                "apps in this namespace use \(others.map { "`\($0)`" }.joined(separator: ", "))"
+                "apps in this namespace use \(others.quotedList)"
                 + (problem.hint.map { "; \($0)" } ?? "")
             throw told
         }

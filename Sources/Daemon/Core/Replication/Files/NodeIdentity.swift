@@ -197,7 +197,7 @@ package final class DirectoryLock: Sendable {
     /// - Throws: `DaemonError` when another daemon holds it, or it cannot be used.
     package init(_ dataDirectory: String) throws(DaemonError) {
         do {
-            try FileManager.default.createDirectory(atPath: dataDirectory, withIntermediateDirectories: true)
+            try createDirectories(dataDirectory)
         } catch {
             throw DaemonError("cannot create the data directory `\(dataDirectory)`: \(error)")
         }

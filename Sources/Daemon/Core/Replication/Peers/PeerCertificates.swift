@@ -96,7 +96,7 @@ package final class PeerCertificates: Sendable {
         try await checkChain(chain.map(\.parsed), authorities.map(\.parsed), files, now: now)
         let names = names(of: leaf)
         guard names.contains(where: { $0.lowercased() == name.lowercased() }) else {
-            let said = names.isEmpty ? "no DNS name" : names.map { "`\($0)`" }.joined(separator: ", ")
+            let said = names.isEmpty ? "no DNS name" : names.quotedList
             throw DaemonError(
                 "the certificate `\(files.certificate)` names \(said), but this member is `\(name)`",
                 hint: "issue it with the DNS subject alternative name `\(name)`")

@@ -79,7 +79,7 @@ struct StateImporter: Sendable {
         let directory: String = "\(old.scratch)/import-\(UInt64.random(in: 0...UInt64.max))"
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
         // The caller deletes what is left, with the old state.
-        defer { try? FileManager.default.removeItem(atPath: directory) }
+        defer { removeIfPossible(directory) }
         return try await body(directory)
     }
 

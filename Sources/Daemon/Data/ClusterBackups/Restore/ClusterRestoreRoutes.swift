@@ -46,7 +46,7 @@ package enum ClusterRestoreRoutes {
 
     /// Makes this node start restores while it leads.
     package static func register(_ backend: NodeBackend) {
-        try? FileManager.default.removeItem(atPath: ClusterRestores(backend).restoreScratch)
+        removeIfPossible(ClusterRestores(backend).restoreScratch)
         let queue: StartQueue = StartQueue()
         backend.calls.register(RestoreCall.self) { call, _ in
             switch call {

@@ -63,7 +63,7 @@ struct ClusterRestores: Sendable {
             )
         }
         // The next start of the daemon deletes what is left.
-        defer { try? FileManager.default.removeItem(atPath: directory) }
+        defer { removeIfPossible(directory) }
         return try await body(directory)
     }
 }

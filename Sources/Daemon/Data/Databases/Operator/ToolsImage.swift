@@ -91,7 +91,7 @@ actor ToolsImage {
                 try await backend.effects.runtime.resolve(stored: Self.versioned)?.digest != present
             else { return present }
         }
-        defer { try? FileManager.default.removeItem(atPath: directory) }
+        defer { removeIfPossible(directory) }
         if let fault = await Thread.value({ [directory] in Self.assemble(in: directory) }) {
             throw Problem(
                 .conflict, "node `\(backend.identity.name)` cannot assemble the database tools: \(fault)",
@@ -109,8 +109,8 @@ actor ToolsImage {
         }
         do {
             // An interrupted run of another version may have left files.
-            try? FileManager.default.removeItem(atPath: directory)
-            try FileManager.default.createDirectory(atPath: "\(directory)/replica", withIntermediateDirectories: true)
+            removeIfPossible(directory)
+            try createDirectories("\(directory)/replica")
             for file in sources {
                 try Data(file.text.utf8).write(to: URL(filePath: "\(directory)/replica/\(file.name)"))
             }

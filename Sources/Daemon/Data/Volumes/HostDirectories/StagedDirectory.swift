@@ -2,6 +2,7 @@
 internal import CLinux
 internal import FoundationEssentials
 internal import Glibc
+internal import Idioms
 internal import Model
 internal import VolumeDelta
 
@@ -48,7 +49,7 @@ struct StagedDirectory: Sendable {
     }
 
     /// The next attempt deletes what this cannot.
-    func discard() { try? FileManager.default.removeItem(atPath: path) }
+    func discard() { removeIfPossible(path) }
 
     private func sync(_ directory: Int32) throws {
         let result = hm_sync_filesystem(directory)
@@ -69,7 +70,7 @@ struct StagedDirectory: Sendable {
     }
 
     private static func failure(_ action: String, _ path: String, number: Int32 = errno) -> Problem {
-        let cause = number == EBUSY ? "it is a mount point" : String(cString: strerror(number))
+        let cause = number == EBUSY ? "it is a mount point" : errorText(number)
         return Problem(.conflict, "cannot \(action) `\(path)`: \(cause)")
     }
 }

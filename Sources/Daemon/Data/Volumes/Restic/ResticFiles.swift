@@ -79,11 +79,11 @@ extension ResticRepository {
         lstat("\(tree)/\(SnapshotMount.entry)", &found)
         let target: String = found.st_mode & S_IFMT == S_IFREG ? "\(directory)/\(SnapshotMount.entry)" : directory
         // A crash may have left it.
-        try? FileManager.default.removeItem(atPath: beside)
+        removeIfPossible(beside)
         guard rename("\(tree)/\(SnapshotMount.entry)", beside) == 0, rmdir(tree) == 0, rename(beside, target) == 0
         else {
             let number: Int32 = errno
-            try? FileManager.default.removeItem(atPath: beside)
+            removeIfPossible(beside)
             throw failure("move the restored files to", directory, number)
         }
     }

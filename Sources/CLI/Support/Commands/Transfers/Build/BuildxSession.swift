@@ -31,7 +31,7 @@ final class BuildxSession: Sendable {
 
     func run(_ build: ImageBuild) async throws -> ItemList<ImageSummary> {
         let directory = try TemporaryFile("build").directory
-        defer { try? FileManager.default.removeItem(atPath: directory) }
+        defer { removeIfPossible(directory) }
         let folder = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         defer { close(folder) }
         // The directory's own path may be too long for a socket.

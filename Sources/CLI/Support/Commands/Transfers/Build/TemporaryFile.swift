@@ -20,6 +20,6 @@ package struct TemporaryFile: Sendable {
     }
 
     package func remove() {
-        try? FileManager.default.removeItem(atPath: directory)
+        removeIfPossible(directory)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import Idioms
 internal import Model
 internal import Orchestrator
 internal import Store
@@ -98,7 +99,7 @@ package enum ClosedNodes {
                     with the label `\(ServiceSpec.sharedHostPathsLabel)=true`
                     """)
         }
-        let names = volumes.map { "`\($0)`" }.joined(separator: ", ")
+        let names = volumes.quotedList
         let move = FixAction(
             .volumeMove, [first], namespace: task.app.namespace, options: [("to", refuge ?? "NODE")],
             needsInput: refuge == nil)

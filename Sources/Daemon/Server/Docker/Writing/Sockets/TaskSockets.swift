@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
-internal import FoundationEssentials
 internal import Glibc
 internal import HTTPAPI
 package import Model
@@ -22,7 +21,7 @@ package final class TaskSockets: SocketProvider {
     package init(dataDirectory: String) {
         directory = "\(dataDirectory)/docker-sockets"
         (changes, input) = AsyncStream.makeStream()
-        try? FileManager.default.removeItem(atPath: directory)
+        removeIfPossible(directory)
     }
 
     package func open(_ socket: DockerSocket, for task: TaskID, app: ObjectKey, service: String) throws -> String {
