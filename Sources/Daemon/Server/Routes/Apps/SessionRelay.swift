@@ -94,18 +94,12 @@ package struct SessionRelay: Sendable {
 }
 
 /// An open session as its reader has it: closing it also frees its place in `OpenSessions`.
-private struct ReadSession: ContainerSession {
+private struct ReadSession: WrappingSession {
     let base: any ContainerSession
     let id: String
     let sessions: OpenSessions
 
     func read() async throws -> SessionOutput? { try await base.read() }
-    func write(_ bytes: [UInt8], within limit: Duration) async throws -> Int {
-        try await base.write(bytes, within: limit)
-    }
-    func endInput() async throws { try await base.endInput() }
-    func resize(_ size: TerminalSize) async throws { try await base.resize(size) }
-    func signal(_ signal: String) async throws { try await base.signal(signal) }
     func close() async { await sessions.close(id) }
 }
 

@@ -6,6 +6,7 @@ internal import HTTPAPI
 internal import Logging
 internal import Model
 package import Replication
+internal import Sessions
 internal import Store
 internal import Synchronization
 internal import VolumeData
@@ -171,20 +172,20 @@ package struct VolumePauses: NodeLoop {
 }
 
 /// Calls `resume` once: before the client learns that the session has ended, or after it is closed.
-private final class PausedSession: ContainerSession {
-    private let session: any ContainerSession
+private final class PausedSession: WrappingSession {
+    let base: any ContainerSession
     private let resume: @Sendable () async -> Void
     private let hasResumed = Atomic<Bool>(false)
 
     init(_ session: any ContainerSession, resume: @escaping @Sendable () async -> Void) {
-        (self.session, self.resume) = (session, resume)
+        (self.base, self.resume) = (session, resume)
     }
 
     private func end() async { if !hasResumed.exchange(true, ordering: .relaxed) { await resume() } }
 
     func read() async throws -> SessionOutput? {
         let output: SessionOutput?
-        do { output = try await session.read() } catch {
+        do { output = try await base.read() } catch {
             await end()
             throw error
         }
@@ -192,16 +193,11 @@ private final class PausedSession: ContainerSession {
         return output
     }
 
-    func write(_ bytes: [UInt8], within limit: Duration) async throws -> Int {
-        try await session.write(bytes, within: limit)
-    }
-
-    func endInput() async throws { try await session.endInput() }
-    func resize(_ size: TerminalSize) {}
-    func signal(_ signal: String) {}
+    func resize(_ size: TerminalSize) async throws {}
+    func signal(_ signal: String) async throws {}
 
     func close() async {
-        await session.close()
+        await base.close()
         await end()
     }
 }
