@@ -10,7 +10,7 @@ extension ProjectPlan.GivenFile {
         do throws(Problem) {
             switch kind {
             case .secret: try Validation.secretData(content)
-            case .config: try Validation.configData(String(decoding: content.bytes, as: UTF8.self))
+            case .config: try Validation.configData(String(utf8: content.bytes))
             }
         } catch { throw CLIError(error, of: "\(kind.rawValue) `\(name)`") }
         guard kind == .config else {
@@ -18,7 +18,7 @@ extension ProjectPlan.GivenFile {
             return
         }
         guard try await isNew(client) else { return }
-        let data = String(decoding: content.bytes, as: UTF8.self)
+        let data = String(utf8: content.bytes)
         _ = try await client.call(ConfigAPI.put, name, body: PutConfigRequest(data: data))
     }
 
@@ -28,7 +28,7 @@ extension ProjectPlan.GivenFile {
             let endpoint = kind == .secret ? SecretAPI.get.description : ConfigAPI.get.description
             _ = try await client.send(client.request(endpoint, [name]))
             return true
-        } catch let error as CLIError where error.exit == .notFound {
+        } catch  where error.hasExit(.notFound) {
             return false
         }
     }
@@ -38,8 +38,8 @@ extension ProjectPlan.GivenFile {
         guard kind == .config else { return true }
         do {
             let known = try await client.call(ConfigAPI.get, name)
-            return !isShared && known.value.data != String(decoding: content.bytes, as: UTF8.self)
-        } catch let error as CLIError where error.exit == .notFound {
+            return !isShared && known.value.data != String(utf8: content.bytes)
+        } catch  where error.hasExit(.notFound) {
             return true
         }
     }

@@ -35,7 +35,7 @@ struct ExtensionEntry {
     static func advice(for key: String, _ keys: [String]) -> String {
         let nearest: String? = key.isEmpty ? nil : Suggestion.nearest(to: synonyms[key] ?? key, among: keys)
         return nearest.map { "did you mean `\($0)`?" }
-            ?? "valid keys are \(keys.map { "`\($0)`" }.joined(separator: ", "))"
+            ?? "valid keys are \(keys.quotedList)"
     }
 
     /// The message of any error that reading or validating an entry throws.
@@ -113,8 +113,7 @@ struct ExtensionEntry {
                 guard let sign = pair.utf8.firstIndex(of: UInt8(ascii: "=")) else {
                     throw CLIError.usage("expected NAME=VALUE")
                 }
-                all[String(decoding: pair.utf8[..<sign], as: UTF8.self)] = String(
-                    decoding: pair.utf8[sign...].dropFirst(), as: UTF8.self)
+                all[String(utf8: pair.utf8[..<sign])] = String(utf8: pair.utf8[sign...].dropFirst())
             }
             return all
         }

@@ -129,7 +129,7 @@ package struct KubeWriter: Sendable {
             do {
                 try await finish(app, within: .exactly(min(Self.patience, wait.timeout.duration / 2)), since: started)
                 pending[index] = nil
-            } catch let error as CLIError where error.exit == .timeout {
+            } catch  where error.hasExit(.timeout) {
                 pending[index]?.isOverdue = true
                 output.note(
                     "note: app `\(app.app.name)` is not ready yet; starting \(waiter) anyway, in case it is "
@@ -139,7 +139,7 @@ package struct KubeWriter: Sendable {
     }
 
     private func finish(_ pending: inout [Int: Pending]) async throws {
-        for (_, app) in pending.sorted(by: { $0.key < $1.key }) {
+        for (_, app) in pending.sorted(on: \.key) {
             // Without --timeout, wait as long as the release may take.
             let checks = app.app.services.flatMap(\.containers).compactMap(\.health)
             let slowest = Duration.milliseconds((checks.map(\.patienceMilliseconds).max() ?? 0) + 60_000)
@@ -162,7 +162,7 @@ package struct KubeWriter: Sendable {
         for need in plan.needs {
             do {
                 _ = try await client(need.namespace).call(SecretAPI.get, need.name)
-            } catch let error as CLIError where error.exit == .notFound {
+            } catch  where error.hasExit(.notFound) {
                 throw CLIError(
                     .notFound,
                     "secret `\(need.name)` is neither in the manifests nor in the cluster; nothing was "

@@ -22,7 +22,7 @@ package final class BuildDirectory: Sendable {
     }
 
     static func removeAll(_ configuration: DaemonConfiguration) {
-        try? FileManager.default.removeItem(atPath: root(configuration))
+        removeIfPossible(root(configuration))
     }
 
     package init(_ configuration: DaemonConfiguration) throws {
@@ -89,7 +89,7 @@ package final class BuildDirectory: Sendable {
             hasEnded = waitpid(pid, &status, WNOHANG) != 0
             while offset < Self.outputBytesMax, case let count = pread(output, &bytes, 1 << 16, offset), count > 0 {
                 offset += count
-                let text: String = String(decoding: bytes[..<count], as: UTF8.self)
+                let text: String = String(utf8: bytes[..<count])
                 tail = String((tail + text).suffix(1000))
                 try await show(text)
             }

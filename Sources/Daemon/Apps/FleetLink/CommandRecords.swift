@@ -62,13 +62,13 @@ struct CommandRecords: Sendable {
     }
 
     private func rows() async throws -> [Stored] {
-        try await backend.state.read { try $0.list(Self.records) }.sorted { $0.version < $1.version }
+        try await backend.state.read { try $0.list(Self.records) }.sorted(on: \.version)
     }
 
     private func propose(_ items: [ChangeRecords.Item], request: String?) async throws
         -> (index: UInt64, effect: Applied.Effect)
     {
         try await backend.core.propose(
-            .changeRecords(ChangeRecords(items)), as: leader, request: request, deadline: .seconds(5))
+            .records(items), as: leader, request: request, deadline: .seconds(5))
     }
 }

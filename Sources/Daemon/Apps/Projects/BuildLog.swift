@@ -72,7 +72,7 @@ final class BuildLog: Sendable {
 
     /// - Parameter id: of a log that the client has read before. Only its node is asked then.
     static func find(_ app: ObjectKey, id: String?, after: Int, _ backend: NodeBackend) async throws -> BuildLogView {
-        let nodes: [NodeRow] = try await backend.state.read { try $0.nodes() }.filter { node in
+        let nodes: [NodeRow] = try await backend.nodeRows().filter { node in
             id.map { $0.hasPrefix("\(node.id.raw).") } ?? (node.liveness == .ready || node.id == backend.calls.own)
         }
         let answers = await backend.calls.answers(
@@ -109,14 +109,14 @@ final class BuildLog: Sendable {
         state.withLock { state in
             var view: BuildLogView = state.view
             let count: Int = id == view.id ? view.end - min(max(0, after), view.end) : view.end
-            view.text = String(decoding: state.tail.suffix(min(count, Self.bytesMax)), as: UTF8.self)
+            view.text = String(utf8: state.tail.suffix(min(count, Self.bytesMax)))
             return view
         }
     }
 
     private func flush(_ count: Int, _ input: inout Input) {
         guard count > 0, let secrets = input.secrets else { return }
-        let text: String = secrets.hide(in: String(decoding: input.pending[..<count], as: UTF8.self))
+        let text: String = secrets.hide(in: String(utf8: input.pending[..<count]))
         input.pending.removeFirst(count)
         state.withLock { state in
             state.tail += text.utf8

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
-internal import FoundationEssentials
 internal import Glibc
 internal import Model
 internal import Programs
@@ -17,7 +16,7 @@ package struct ScratchDirectories: Sendable {
     }
 
     package static func names(in path: String) -> [String] {
-        (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
+        directoryEntries(path)
     }
 
     /// Deletes the directory when `body` ends.

@@ -31,7 +31,7 @@ struct SecretLinks: Sendable {
         try await SecretStore(backend).permit(toChangeSecret: key)
         let value: SecretBytes = try await StoreClient(source: source, key: key).read()
         let sealed: String = try await backend.seal.seal(
-            Secret(String(decoding: try JSON.encode(source), as: UTF8.self)))
+            Secret(String(utf8: try JSON.encode(source))))
         var record = ChangeRecords([try SecretSourceView.records.put(key, source.view, sealed: sealed)])
         if let grant = try await backend.currentGrant() {
             record.items.append(try SecretLinkGrants.records.put(key, grant))
@@ -56,7 +56,7 @@ struct SecretLinks: Sendable {
         if member == backend.core.member {
             isChanged = try await refresh(key)
         } else {
-            let nodes: [NodeRow] = try await backend.state.read { try $0.nodes() }
+            let nodes: [NodeRow] = try await backend.nodeRows()
             guard let leader: NodeRow = nodes.first(where: { $0.member == member }), leader.id != backend.identity.id
             else { throw Problem(.noLeader, "the cluster has no leader", hint: "try again in a moment") }
             do {
@@ -86,9 +86,7 @@ struct SecretLinks: Sendable {
                 try await writeUnaudited(ChangeRecords([record.deletion]))
                 throw Self.notLinked(key)
             }
-            do { return try await refresh(key, record) } catch let problem as Problem
-                where problem.code == .preconditionFailed
-            {
+            do { return try await refresh(key, record) } catch  where error.hasCode(.preconditionFailed) {
                 // A user or another refresh changed the secret meanwhile, so the value that was read may be old.
                 continue
             }

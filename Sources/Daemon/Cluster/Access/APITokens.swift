@@ -72,7 +72,7 @@ package struct APITokens: Sendable {
         // If this fails, the secret is never shown, so the token cannot be used without its rotation.
         if let rotation {
             try await backend.write(
-                .changeRecords(ChangeRecords([try TokenRotation.records.put(row.id, rotation, over: nil)])))
+                .records([try TokenRotation.records.put(row.id, rotation, over: nil)]))
         }
         backend.log.notice(
             "API token created",
@@ -82,7 +82,7 @@ package struct APITokens: Sendable {
         view.authorityDigest = digest
         // This node first, then some that can stand in for it.
         let others = nodes.filter { !$0.apiAddress.isEmpty && $0.liveness != .down && $0.id != backend.identity.id }
-            .sorted { $0.member < $1.member }.map(\.apiAddress)
+            .sorted(on: \.member).map(\.apiAddress)
         view.addresses = Array((own + others).prefix(JoinToken.addressesMax))
         return view
     }
@@ -133,7 +133,7 @@ package struct APITokens: Sendable {
         guard let row: APITokenRow = try await backend.apiToken(id) else { throw Self.unknownToken(id) }
         let change: Change =
             row.session == nil
-            ? .removeAPIToken(APITokenChange(id: id)) : .changeRecords(ChangeRecords([TokenSession.records.delete(id)]))
+            ? .removeAPIToken(APITokenChange(id: id)) : .records([TokenSession.records.delete(id)])
         let index = try await backend.write(change).index
         backend.log.notice("API token revoked", metadata: ["token": "\(id)"])
         return index

@@ -78,7 +78,7 @@ package struct DiskUsage: Sendable {
 
     /// Each cache is removed only from the node that listed it, on all nodes at the same time.
     private func removeCaches(_ caches: [LeftoverView]) async throws -> [LeftoverView] {
-        let nodes = try await backend.state.read { try $0.nodes() }
+        let nodes = try await backend.nodeRows()
         return await withTaskGroup(of: [LeftoverView].self) { group in
             for node in nodes {
                 let own = caches.filter { $0.node == node.name }
@@ -89,7 +89,7 @@ package struct DiskUsage: Sendable {
     }
 
     private func removeCaches(_ caches: [LeftoverView], from node: NodeRow) async -> [LeftoverView] {
-        let call = ImageCall.removeCaches(Dictionary(caches.map { ($0.name, $0.sizeBytes) }) { first, _ in first })
+        let call = ImageCall.removeCaches(Dictionary(keepingFirst: caches.map { ($0.name, $0.sizeBytes) }))
         do {
             let answers = await backend.calls.answers(to: call, of: [node], deadline: Self.deletionDeadline)
             return try answers.flatMap { try $0.answer.get().leftovers ?? [] }

@@ -62,7 +62,7 @@ package struct SharedLogins: SharedLoginReader {
     package func invite(_ caller: Caller) async throws -> (code: String, until: Timestamp) {
         let code: String = PageSessions.secret()
         let entry: Entry = Entry(caller, until: Clock.now() + PageSessions.linkMilliseconds)
-        try await backend.writePrerequisite(.changeRecords(ChangeRecords(try await items(adding: entry, for: code))))
+        try await backend.writePrerequisite(.records(try await items(adding: entry, for: code)))
         return (code, entry.until)
     }
 
@@ -71,8 +71,8 @@ package struct SharedLogins: SharedLoginReader {
         guard let link = try await find(code), link.value.proofHash == nil, let caller = link.value.caller else {
             return nil
         }
-        do { return try await begin(caller, from: address, using: link) } catch let problem as Problem
-            where problem.code == .preconditionFailed
+        do { return try await begin(caller, from: address, using: link) } catch
+            where error.hasCode(.preconditionFailed)
         {
             return nil
         }
@@ -115,7 +115,7 @@ package struct SharedLogins: SharedLoginReader {
         let now: Timestamp = Clock.now()
         let expired = all.filter { $0.value.until <= now }.prefix(500)
         let own = all.filter { $0.value.holder == entry.holder && $0.value.until > now }
-        let surplus = own.sorted { $0.version < $1.version }.dropLast(Self.countMaxPerHolder - 1)
+        let surplus = own.sorted(on: \.version).dropLast(Self.countMaxPerHolder - 1)
         let added: ChangeRecords.Item = try Self.records.put(Self.hash(secret), entry).counted(in: entry.holder)
         return (expired + surplus).map { Self.records.delete($0.key) } + [added]
     }
@@ -138,7 +138,7 @@ package struct SharedLogins: SharedLoginReader {
         var act: Act = Act(by: caller, what: action, kind: .token, namespace: "", name: caller.token ?? "")
         act.address = address
         try await RequestContext(caller: caller, act: act).perform {
-            _ = try await backend.write(.changeRecords(ChangeRecords(items)))
+            _ = try await backend.write(.records(items))
         }
     }
 

@@ -167,7 +167,7 @@ package enum Views {
         guard !task.status.state.isTerminal, let node = silent[task.node] else { return nil }
         var message = "node `\(node)` is not responding, so the state of the task is unknown"
         if let replica = task.replica, task.spec.hasReplicaVolumes {
-            let volumes = task.spec.volumes(of: [replica]).map { "`\($0)`" }.joined(separator: ", ")
+            let volumes = task.spec.volumes(of: [replica]).quotedList
             message += "; replica \(replica) is waiting for that node, which has its data (\(volumes))"
         }
         return Reason(.nodeDown, message, hint: "run `hivemind why node \(node)` to see the cause")
@@ -201,7 +201,7 @@ package enum Views {
         view.replica = row.replica
         view.incidents = incidents
         view.containers = row.spec.otherContainers.isEmpty ? nil : row.spec.containerNames
-        view.devices = row.devices.isEmpty ? nil : row.devices
+        view.devices = row.devices.nilIfEmpty
         let isAwaited = row.goal == .run && row.status.state <= .running
         view.health = !isAwaited ? TaskHealth.none : health ?? (row.status.ready ? TaskHealth.none : .starting)
         return view

@@ -44,7 +44,7 @@ struct DataExport {
             do { try await export.write() } catch {
                 // Half of the data must not pass for an export.
                 for name in ["data", "files", "images"] {
-                    try? FileManager.default.removeItem(atPath: "\(directory)/\(name)")
+                    removeIfPossible("\(directory)/\(name)")
                 }
                 throw error
             }
@@ -102,7 +102,7 @@ struct DataExport {
 
     /// Unpacks a tar stream with its owners.
     private func unpack(into folder: String, _ read: (SessionClient.Streams) async throws -> Int) async throws {
-        try FileManager.default.createDirectory(atPath: "\(directory)/\(folder)", withIntermediateDirectories: true)
+        try createDirectories("\(directory)/\(folder)")
         let pump: FilePump = try FilePump.unpacking(
             into: "\(directory)/\(folder)", TarReader.Options(isContent: true, keepsOwner: true))
         let faults = CopyFaults()
@@ -152,10 +152,9 @@ struct DataExport {
         }
         _ = try? await client.send(ImageAPI.delete, query: [("name", CopyTools.image)])
         for name in variables {
-            spec.environment[name] = String(
-                decoding: try LocalFiles.real.read("\(directory)/\(folder)/.variables/\(name)"), as: UTF8.self)
+            spec.environment[name] = String(utf8: try LocalFiles.real.read("\(directory)/\(folder)/.variables/\(name)"))
         }
-        try? FileManager.default.removeItem(atPath: "\(directory)/\(folder)/.variables")
+        removeIfPossible("\(directory)/\(folder)/.variables")
         let references = VariableReferences(
             spec.options?.expand ?? [], environment: spec.environment.map { "\($0)=\($1)" })
         spec.environment = spec.environment.mapValues { references.expand([$0])?.first ?? $0 }
@@ -191,8 +190,7 @@ struct DataExport {
             if volumes.insert(volume).inserted {
                 output.note("exporting volume \(source)")
                 let isUsed: Bool = try await !client.call(VolumeAPI.get, source).value.node.isEmpty
-                try FileManager.default.createDirectory(
-                    atPath: "\(directory)/\(folder)", withIntermediateDirectories: true)
+                try createDirectories("\(directory)/\(folder)")
                 if isUsed {
                     try await unpack(into: folder) {
                         try await SessionClient(client: client).run(.read, volume: source, $0)
@@ -221,7 +219,7 @@ struct DataExport {
     /// Adds the settings of the image.
     private func add(_ config: JSONValue, to spec: inout ServiceSpec) {
         func words(_ path: String...) -> [String]? { config.member(path).array?.compactMap(\.text) }
-        func text(_ key: String) -> String? { config[key]?.text.flatMap { $0.isEmpty ? nil : $0 } }
+        func text(_ key: String) -> String? { config[key]?.text?.nilIfEmpty }
         let unset: [String] = spec.options?.unsetVariables ?? []
         spec.environment.merge((words("Env") ?? []).variables.filter { !unset.contains($0.key) }) { own, _ in own }
         if spec.entrypoint == nil {

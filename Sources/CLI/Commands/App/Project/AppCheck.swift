@@ -60,7 +60,7 @@ struct AppCheck: AsyncParsableCommand {
         }
         let ignored = Set(findings.filter { $0.verdict == .ignored }.map(\.key)).sorted().joined(separator: ", ")
         let rest = ignored.isEmpty ? "" : ", except for these ignored keys: \(ignored.printable)"
-        try output.show(json: Array(try JSON.encode(Report(findings: findings))), names: services) {
+        try output.show(encoding: Report(findings: findings), names: services) {
             rows.isEmpty
                 ? "everything in the file is supported as written\(rest)\n"
                 : Table(["SERVICE", "KEY", "VERDICT", "WHAT", "WHERE"], rows).rendered($0)
@@ -84,7 +84,7 @@ struct AppCheck: AsyncParsableCommand {
             let present = try await CurrentApp.find(ObjectName.make(project.name), client)
             return try await ProjectPlan.Ground.find(
                 for: project, client, isSocket: isSocket, present: present)
-        } catch let error as CLIError where error.exit == .connection || error.exit == .permission {
+        } catch  where error.hasExit(.connection, .permission) {
             return ProjectPlan.Ground(isThisMachine: isSocket, files: .real)
         }
     }

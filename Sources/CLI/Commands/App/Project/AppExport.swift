@@ -64,7 +64,7 @@ struct AppExport: AsyncParsableCommand {
             let path: String = output.terminal.absolutePath(withData)
             let losses: [String] = try await DataExport.write(view.value, to: path, global.client(scope), output)
             for loss in losses { output.terminal.note("note: not exported: \(loss.printable)") }
-            return try output.show(json: Array(try JSON.encode(["not_exported": losses])), names: [name]) { _ in
+            return try output.show(encoding: ["not_exported": losses], names: [name]) { _ in
                 "exported app `\(name)`; start it with: cd \(path.singleQuoted) && docker compose up -d\n"
             }
         }
@@ -105,7 +105,7 @@ struct AppExport: AsyncParsableCommand {
             do {
                 let config = try await client.call(ConfigAPI.get, name)
                 texts[name] = config.value.data
-            } catch let error as CLIError where error.exit == .notFound {}  // It was deleted meanwhile.
+            } catch  where error.hasExit(.notFound) {}  // It was deleted meanwhile.
         }
         return texts
     }
@@ -119,6 +119,6 @@ struct AppExport: AsyncParsableCommand {
             route.namespace == app.namespace && route.spec.app == app.name && route.declared != true
                 && !declared.contains { $0.address == route.address }
         }.map { ProjectRoute(address: $0.address, spec: $0.spec) }
-        return (declared + manual).sorted { $0.address < $1.address }
+        return (declared + manual).sorted(on: \.address)
     }
 }

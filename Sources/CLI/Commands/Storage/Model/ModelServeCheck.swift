@@ -66,13 +66,13 @@ struct ModelServeCheck: Sendable {
             do {
                 let volume = try await client.call(VolumeAPI.get, name)
                 found.append(volume.value)
-            } catch let error as CLIError where error.exit == .notFound {
+            } catch  where error.hasExit(.notFound) {
                 missing.append(name)
             }
         }
         let installed = try await client.call(WeightsAPI.list).value.items
         guard missing.isEmpty else {
-            let all = missing.prefix(5).map { "`\($0)`" }.joined(separator: ", ")
+            let all = missing.prefix(5).quotedList
             return [
                 Item(
                     "weights", .fail, "no volume \(all)\(missing.count > 5 ? " and others" : "")",

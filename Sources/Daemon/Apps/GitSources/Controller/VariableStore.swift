@@ -45,9 +45,7 @@ struct VariableStore: Sendable {
 
     /// Nil while they cannot be decrypted, which must not hide the status of the source.
     func names() async throws -> [String]? {
-        do { return SourceVariables(stored: try await read()).names } catch let problem as Problem
-            where problem.code == .busy
-        {
+        do { return SourceVariables(stored: try await read()).names } catch  where error.hasCode(.busy) {
             return nil
         }
     }
@@ -58,7 +56,7 @@ struct VariableStore: Sendable {
         let file: Secret? = ofPreviews ? request.previewEnv : request.env
         let single: [KeptProject.Variable] = (ofPreviews ? request.previewVariables : request.variables) ?? []
         var stored: Secret?
-        do { stored = try await read() } catch let problem as Problem where problem.code == .busy && file?.text == "" {
+        do { stored = try await read() } catch  where error.hasCode(.busy) && file?.text == "" {
             backend.log.warning("removing variables that cannot be decrypted", metadata: ["app": "\(key)"])
         }
         let before = SourceVariables(stored: stored)
@@ -84,11 +82,7 @@ struct VariableStore: Sendable {
 
     /// Answers a node without the cluster key.
     func open(for member: MemberID) async throws -> Secret? {
-        let isMember: Bool = try await backend.state.read { view in
-            try view.nodes().contains { $0.member == member }
-                && !view.meta().configuration.membership.removed.contains(member)
-        }
-        guard isMember else { throw Problem(.forbidden, "Raft member \(member) does not belong to this cluster") }
+        try await backend.state.read { try $0.requireMember(member) }
         // The other node merges a change into the answer, so that must not be outdated.
         try await backend.readBarrier(.linearizable)
         return try await sealed().map(open)

@@ -61,7 +61,7 @@ struct Webhook: Codable, Sendable {
         let unavailable = Problem(
             .noLeader, "the leader is not available", hint: "try again, or wait for the next poll")
         guard
-            let leader: NodeRow = try await backend.state.read({ try $0.nodes() }).first(where: { $0.member == member })
+            let leader: NodeRow = try await backend.nodeRows().first(where: { $0.member == member })
         else { throw unavailable }
         do {
             _ = try await backend.calls.ask(SourceCall.sourceWebhook(self), ofAny: leader, deadline: .seconds(8))
@@ -76,7 +76,7 @@ struct Webhook: Codable, Sendable {
             {
                 return
             }
-        } catch let problem as Problem where problem.code == .notFound {
+        } catch  where error.hasCode(.notFound) {
             // Without its secret no webhook is valid.
         }
         let now: Timestamp = Clock.now()
@@ -91,7 +91,7 @@ struct Webhook: Codable, Sendable {
         guard !secret.isEmpty else { return false }
         if let token, ConstantTime.isEqual(Array(token.text.utf8), secret) { return true }
         if let signedPrefix, let standardSignatures {
-            let text: String = String(decoding: secret, as: UTF8.self)
+            let text: String = String(utf8: secret)
             let key: Data? = text.hasPrefix("whsec_") ? Data(base64Encoded: String(text.dropFirst(6))) : Data(secret)
             guard let key, !key.isEmpty else { return false }
             let signed = Data(Array(signedPrefix.utf8) + body.bytes)

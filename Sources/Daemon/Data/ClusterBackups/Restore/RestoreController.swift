@@ -55,7 +55,7 @@ package struct RestoreController: Controller {
         for index in plan.parts.indices where plan.parts[index].database?.retries == true {
             if case .restoring = plan.facts[plan.parts[index].id] { plan.parts[index].database?.retries = false }
         }
-        var parts: [String: RestorePart] = Dictionary(plan.parts.map { ($0.id, $0) }) { first, _ in first }
+        var parts: [String: RestorePart] = Dictionary(keepingFirst: plan.parts.map { ($0.id, $0) })
         var record: RestoreRecord = plan.record
         var items: [ChangeRecords.Item] = []
         for step in plan.steps {
@@ -84,8 +84,8 @@ package struct RestoreController: Controller {
             items.append(try RestoreRecord.records.put(name, record, sealed: sealed, over: stored.record))
         }
         guard !items.isEmpty else { return .after(plan.state == .running ? .milliseconds(500) : .seconds(3)) }
-        do { try await backend.write(.changeRecords(ChangeRecords(items))) } catch let problem as Problem
-            where problem.code == .preconditionFailed
+        do { try await backend.write(.records(items)) } catch
+            where error.hasCode(.preconditionFailed)
         {
             // A user has resumed the restore meanwhile. Every step is safe to repeat.
         }

@@ -24,7 +24,7 @@ struct RestoreSource: Codable, Sendable {
     }
 
     func sealed(_ backend: NodeBackend) async throws -> String {
-        try await BackupSecrets(backend).backupKey().seal(String(decoding: try JSON.encode(self), as: UTF8.self))
+        try await BackupSecrets(backend).backupKey().seal(String(utf8: try JSON.encode(self)))
     }
 }
 
@@ -108,7 +108,7 @@ extension TargetConnection {
                 newest[id]?.snapshot = snapshot.id
                 newest[id]?.hasFiles = snapshot.hasFiles
             }
-        } catch let problem as Problem where problem.code == .notFound { return [:] }
+        } catch  where error.hasCode(.notFound) { return [:] }
         return newest
     }
 }

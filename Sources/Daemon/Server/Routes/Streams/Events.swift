@@ -69,7 +69,7 @@ struct Events: Sendable {
             var views: [EventView] = events.map { event in
                 EventView(
                     index: event.index, sub: event.sub, kind: event.kind.rawValue,
-                    namespace: event.namespace.isEmpty ? nil : event.namespace, name: event.name,
+                    namespace: event.namespace.nilIfEmpty, name: event.name,
                     change: EventView.Change(rawValue: event.change.rawValue) ?? .updated, version: event.version,
                     type: steps[event].map { Self.word(for: $0) })
             }
@@ -130,7 +130,7 @@ struct Events: Sendable {
                 }
             case .cron: object = .cron(try await Crons(backend).cron(key))
             }
-        } catch let problem as Problem where problem.code == .notFound {
+        } catch  where error.hasCode(.notFound) {
             return nil
         }
         // What was read may be newer than the version asked about.

@@ -39,7 +39,7 @@ package struct SingleRun: Sendable {
     /// - Parameter ending: what stands before the letters that no other one has.
     package static func name(like text: String, ending: String = "") -> String {
         let last = text.split(separator: "@").first?.split(separator: "/").last ?? ""
-        let plain = last.prefix { $0 != ":" }.lowercased().map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" }
+        let plain = last.prefix { $0 != ":" }.lowercased().map { $0.isASCIIAlphanumeric() ? $0 : "-" }
         var stem = plain.drop { $0 == "-" }.prefix(30)
         while stem.last == "-" { stem.removeLast() }
         let letters = Array("bcdfghjkmnpqrstvwxz23456789")
@@ -161,7 +161,7 @@ package struct SingleRun: Sendable {
 
     private func remove(evenIfKept: Bool = false) async {
         guard isRemoved || evenIfKept else { return }
-        do { _ = try await client.send(AppAPI.delete, app) } catch let error as CLIError where error.exit == .notFound {
+        do { _ = try await client.send(AppAPI.delete, app) } catch  where error.hasExit(.notFound) {
             // The daemon saw this end first.
         } catch {
             terminal.note("warning: cannot remove app `\(app)`: \((error as? CLIError)?.message ?? "\(error)")")

@@ -68,7 +68,7 @@ struct UpdateRun: Sendable {
             do {
                 try await update(group)
                 for index in group { snapshot.services[index].record.finishCheck(at: now) }
-            } catch let problem as Problem where problem.code == .preconditionFailed {
+            } catch  where error.hasCode(.preconditionFailed) {
                 // A user has changed the app meanwhile.
                 retryAt = Clock.now() + 1000
                 return
@@ -91,7 +91,7 @@ struct UpdateRun: Sendable {
             guard snapshot.stored.first(where: { $0.key == key })?.value != service.record else { continue }
             items.append(try UpdateRecord.records.put(key, service.record))
         }
-        if !items.isEmpty { try await backend.write(.changeRecords(ChangeRecords(items))) }
+        if !items.isEmpty { try await backend.write(.records(items)) }
     }
 
     /// Fails the running update if a route that worked before has stopped working.
@@ -153,7 +153,7 @@ struct UpdateRun: Sendable {
         let release: Int = try await deploy(changed, with: digests, as: owner)
         for index in group {
             snapshot.services[index].record.release = release
-            snapshot.services[index].record.routes = routes.isEmpty ? nil : routes
+            snapshot.services[index].record.routes = routes.nilIfEmpty
         }
         hasDeployed = true
     }

@@ -67,7 +67,7 @@ struct NetworkRequests: Sendable {
             try await write(
                 "create", network,
                 try DockerNetwork.records.put(network.key, network.settings, over: nil))
-        } catch let problem as Problem where problem.code == .preconditionFailed { throw exists }
+        } catch  where error.hasCode(.preconditionFailed) { throw exists }
         return .json(["Id": .text(network.id), "Warning": .text(fields.warnings.joined(separator: "; "))], status: 201)
     }
 
@@ -183,7 +183,7 @@ struct NetworkRequests: Sendable {
 
     private func write(_ action: String, _ network: DockerNetwork, _ item: ChangeRecords.Item) async throws {
         try await request.audited("network-\(action)", .app, network.key) {
-            _ = try await catalog.backend.write(.changeRecords(ChangeRecords([item])))
+            _ = try await catalog.backend.write(.records([item]))
         }
         publish(action, network)
     }
