@@ -105,13 +105,47 @@ import Testing
     }
 
     @Test(arguments: [
-        ("help backup", "run --to"), ("backup --help", "restore --from"), ("help backup run", "--to <target>"),
-        ("backup restore -h", "--from <target>"), ("help backup restore", "restore <file>"),
+        ("help backup", "\n  run "), ("backup --help", "\n  restore "), ("help backup run", "run --to TARGET"),
+        ("backup restore -h", "--from TARGET"), ("help backup restore", "restore <file>"),
+        ("backup run --to /b --help", "--schedule"), ("backup restore --from /b --help", "--to-time"),
     ])
     func `the help of a backup command has all its forms`(line: String, form: String) async {
         let result = await mllm(line, FakeDaemon())
         #expect(
             result.status == 0 && result.out.contains("USAGE: mllm backup") && result.out.contains(form), "\(result)")
+    }
+
+    @Test func `every phrase has its own name in its help and its usage errors`() async {
+        for phrase in ManagerName.phrases {
+            let name: String = phrase.theirs.joined(separator: " ")
+            for line in ["\(name) --help", "help \(name)"] {
+                let result = await mllm(line, FakeDaemon())
+                #expect(result.status == 0 && result.out.contains("\nUSAGE: mllm \(name) "), "\(line): \(result)")
+                #expect(!result.out.contains("  hivemind ") && !result.out.contains("`hivemind "), "\(line): \(result)")
+            }
+            // It checks its own flags before the parser does.
+            guard name != "notify set" else { continue }
+            let wrong = await mllm("\(name) --nonsense", FakeDaemon())
+            #expect(wrong.status == 2 && wrong.err.contains("`mllm \(name) --help`"), "\(name): \(wrong)")
+        }
+    }
+
+    @Test(
+        arguments: [
+            ("models describe --help", "\n  mllm models describe web\n"),
+            ("weights list --help", "USAGE: mllm weights list "), ("status --help", "USAGE: mllm status "),
+            ("cleanup --help", "USAGE: mllm cleanup orphaned-weights "),
+            ("models --help", "\n  describe                Show an app"),
+            ("models --help", "\n  delete, undeploy "), ("policy --help", "\n  get, info, inspect "),
+            ("config --help", "\n  use-context "), ("runtime --help", "\n  diagnose "),
+            ("weights rsync --help", "\n  mllm weights rsync qwen3-0-6b /mnt/backup/qwen3 --unpack\n"),
+            // With the name `weights rsync` it would unpack.
+            ("weights rsync --help", "\n  mllm model export qwen3-0-6b - "),
+            ("completion --help", "/completions/mllm.fish"),
+        ] as [(String, String)])
+    func `examples and lists of subcommands work as they are shown`(line: String, text: String) async {
+        let result = await mllm(line, FakeDaemon())
+        #expect(result.status == 0 && result.out.contains(text), "\(result)")
     }
 
     @Test(arguments: ["delete", "info", "record"])

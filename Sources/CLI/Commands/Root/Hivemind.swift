@@ -81,10 +81,8 @@ struct Hivemind: AsyncParsableCommand {
             SSHContextTransport(context, file: ContextFile(given), note: given.note) ?? RemoteTransport(context)
         }
         defer { fflush(nil) }
-        return await Plugins.$commands.withValue(Plugins.Commands { PluginLaunch.isBuiltIn($0) }) {
-            await Terminal.$current.withValue(terminal) {
-                await (isManager ? executeAsManager(arguments) : execute(arguments))
-            }
+        return await Terminal.$current.withValue(terminal) {
+            await (isManager ? executeAsManager(arguments) : execute(arguments))
         }
     }
 
@@ -100,7 +98,7 @@ struct Hivemind: AsyncParsableCommand {
         case .command(let words):
             let terminal = ManagerTransport.around(Terminal.current)
             return await Output.$program.withValue(ManagerName.program) {
-                await Terminal.$current.withValue(terminal) { await execute(words) }
+                await Terminal.$current.withValue(terminal) { await execute(words, asManager: arguments) }
             }
         case .text(let text): Terminal.current.print(text)
         case .refused(let error): return Terminal.current.report(error)
@@ -109,7 +107,8 @@ struct Hivemind: AsyncParsableCommand {
     }
 
     /// Runs one command line and gives its exit code.
-    static func execute(_ typed: [String]) async -> Int32 {
+    /// - Parameter asManager: the command line of `mllm` that it stands for.
+    static func execute(_ typed: [String], asManager: [String]? = nil) async -> Int32 {
         let leading = LeadingOptions(typed)
         if RootHelp.asksForFullList(leading.rest) {
             Pager.print(helpMessage(), on: Terminal.current)
@@ -145,10 +144,10 @@ struct Hivemind: AsyncParsableCommand {
                     }
                 }
             } catch {
-                return finish(error, arguments, terminal, otherwise: .general)
+                return finish(error, arguments, asManager, terminal, otherwise: .general)
             }
         } catch {
-            return finish(error, arguments, terminal, otherwise: .usage)
+            return finish(error, arguments, asManager, terminal, otherwise: .usage)
         }
     }
 
@@ -210,15 +209,19 @@ struct Hivemind: AsyncParsableCommand {
 
     /// Help, version and completions are asked for by errors as well.
     private static func finish(
-        _ error: any Error, _ arguments: [String], _ terminal: Terminal, otherwise: CLIExitStatus
+        _ error: any Error, _ arguments: [String], _ asManager: [String]?, _ terminal: Terminal,
+        otherwise: CLIExitStatus
     ) -> Int32 {
+        let manager: ManagerHelp? = asManager.map { ManagerHelp(typed: $0, arguments: arguments) }
         if exitCode(for: error).isSuccess {
             let text = ShortFormHelp.mended(fullMessage(for: error))
-            Pager.print(RootHelp.isFullList(text) ? RootHelp.overview : text, on: terminal)
+            Pager.print(
+                RootHelp.isFullList(text) ? RootHelp.overview : manager?.help(text) ?? text, on: terminal)
             return CLIExitStatus.ok.rawValue
         }
         if otherwise == .usage {
-            return terminal.report(UsageError.describe(error, arguments: arguments, root: Hivemind.self))
+            let usage: CLIError = UsageError.describe(error, arguments: arguments, root: Hivemind.self)
+            return terminal.report(manager?.error(usage) ?? usage)
         }
         return terminal.report(CLIError(otherwise, "\(error)", hint: Hints.generic))
     }

@@ -90,7 +90,6 @@ enum ManagerName {
         let (options, given) = parted(arguments)
         guard let first = given.first else { return options.isEmpty ? .text(help) : .command(arguments) }
         if given == ["help"] || ["-h", "--help"].contains(first) { return .text(help) }
-        if !isForHelp, let text = ManagerBackupHelp.text(for: given) { return .text(text) }
         if first == "help" {
             guard case .command(let words) = read(Array(given.dropFirst()), isForHelp: true) else { return .text(help) }
             return .command(["help"] + words)
@@ -109,14 +108,17 @@ enum ManagerName {
             return .refused(
                 .usage("specify what to clean up", hint: "use `\(program) cleanup orphaned-weights --dry-run`"))
         }
-        let phrase = phrases.filter { given.starts(with: $0.theirs) }.max { $0.theirs.count < $1.theirs.count }
-        guard let phrase else { return command(given, options, typed: given) }
+        guard let phrase = Self.phrase(of: given) else { return command(given, options, typed: given) }
         let rest: [String] = Array(given.dropFirst(phrase.theirs.count))
         // `why` wants a name; how all models are says their status.
         if phrase.ours == ["why"], !isForHelp, parted(rest).rest.isEmpty {
             return read(rest, of: Phrase("runtime diagnose", "model status"), options)
         }
         return isForHelp ? .command(phrase.ours + rest) : read(rest, of: phrase, options)
+    }
+
+    static func phrase(of words: [String]) -> Phrase? {
+        phrases.filter { words.starts(with: $0.theirs) }.max { $0.theirs.count < $1.theirs.count }
     }
 
     private static func read(_ rest: [String], of phrase: Phrase, _ options: [String]) -> Reading {
@@ -180,7 +182,7 @@ enum ManagerName {
         }
     }
 
-    fileprivate static func words(_ text: String) -> [String] { text.split(separator: " ").map(String.init) }
+    static func words(_ text: String) -> [String] { text.split(separator: " ").map(String.init) }
 }
 
 // MARK: - Flags before the verb
@@ -218,19 +220,23 @@ extension ManagerName {
 // MARK: - Help
 
 extension ManagerName {
+    static let backupForms: String = """
+        `backup run --to TARGET` and `backup restore --from TARGET` include the data.
+        For their options, add --help after the target.
+        """
+
     static var help: String {
-        let width = phrases.map { $0.theirs.joined(separator: " ").count }.max() ?? 0
         let lines = phrases.map { phrase in
             let (theirs, ours) = (phrase.theirs.joined(separator: " "), phrase.ours.joined(separator: " "))
-            let padding = String(repeating: " ", count: width - theirs.count)
-            return "  \(program) \(theirs)\(padding)  hivemind \(ours)" + (phrase.theirs.count == 1 ? " …" : "")
+            let more: String = phrase.theirs.count == 1 ? " …" : ""
+            return RootHelp.label("\(program) \(theirs)", width: 34) + "hivemind \(ours)\(more)"
         }
         return """
             \(program) is an alias of hivemind. Commands that are not listed here have the same name in both.
 
             \(lines.joined(separator: "\n"))
 
-            `backup run --to TARGET` is `cluster backup`, and `backup restore --from TARGET` is `cluster restore`.
+            \(backupForms)
             Also: status, login, completion, plugin, audit, notify. Any other command runs the plugin \(program)-NAME.
             Global flags: --context, --namespace, --server, --token, --watch, -o table|json|yaml|jsonpath=TEMPLATE.
 

@@ -39,13 +39,7 @@ enum PluginLaunch {
             [own.dropLast(own.split(separator: "/").last?.count ?? 0).dropLast()]
             + (terminal.setting("PATH") ?? "").split(separator: ":")
         let links: [String] = CommandLine.arguments.prefix(1) + directories.map { "\($0)/\(ManagerName.program)" }
-        return links.first { (link: String) -> Bool in
-            guard link.hasPrefix("/"), ManagerName.isMeant(by: link), let target = realpath(link, nil) else {
-                return false
-            }
-            defer { free(target) }
-            return String(cString: target) == own
-        } ?? own
+        return links.first { $0.hasPrefix("/") && ManagerName.isMeant(by: $0) && Plugins.resolved($0) == own } ?? own
     }
 
     /// With these variables, a plugin that runs the CLI reaches the same cluster and namespace. Nil unsets one.

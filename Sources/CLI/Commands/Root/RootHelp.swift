@@ -53,7 +53,7 @@ enum RootHelp {
     /// The parser does not tell which command a request for help is about, except in the text.
     static func isFullList(_ help: String) -> Bool { help.contains("\nUSAGE: hivemind <subcommand>\n") }
 
-    private static func label(_ text: String, width: Int) -> String {
+    static func label(_ text: String, width: Int) -> String {
         "  \(text)" + String(repeating: " ", count: max(1, width - 2 - text.count))
     }
 

@@ -14,7 +14,8 @@ internal import StorageCommands
 enum UsageError {
     static func describe(_ error: any Error, arguments: [String], root: any ParsableCommand.Type) -> CLIError {
         let (path, unknown) = walk(arguments, root)
-        let help = "see `\(path.map { $0._commandName }.joined(separator: " ")) --help`"
+        let command: String = path.map { $0._commandName }.joined(separator: " ")
+        let help = "see `\(command) --help`"
         if let name = arguments.first?.split(separator: "=").first, LeadingOptions.names.contains(String(name)) {
             return .usage(
                 "missing command after `\(name)`", hint: "use a form like `hivemind \(name) VALUE ps`; \(help)")
@@ -34,7 +35,7 @@ enum UsageError {
                 let words = (path + [noun]).map { $0._commandName } + [unknown]
                 return .usage("`\(unknown)` is not a command", hint: "did you mean `\(words.joined(separator: " "))`?")
             }
-            let known = last.configuration.subcommands.flatMap { [$0._commandName] + $0.configuration.aliases }
+            let known: [String] = subcommands(of: [], root: last)
             let nearest = known.map { (distance: EditDistance.between($0, unknown), name: $0) }.min {
                 $0.distance < $1.distance
             }
@@ -43,11 +44,11 @@ enum UsageError {
         }
         var message = root.message(for: error).split(separator: "\n").first.map(String.init) ?? "invalid usage"
         var hint = help
-        if let start = message.range(of: " Did you mean ") {
+        if let start = message.firstRange(of: " Did you mean ") {
             hint = "d\(message[start.lowerBound...].dropFirst(2)) \(help)".replacingQuotes
             message = String(message[..<start.lowerBound])
         }
-        if let start = message.range(of: ". Please provide ") {
+        if let start = message.firstRange(of: ". Please provide ") {
             hint = "specify \(message[start.lowerBound...].dropFirst(17))".replacingQuotes
             message = String(message[..<start.lowerBound])
         }
@@ -64,9 +65,8 @@ enum UsageError {
         }
         let isStranger = ["unknown option", "unexpected argument"].contains { message.lowercased().contains($0) }
         if isStranger, message.contains("'--dry-run'") {
-            let verb = path.map { $0._commandName }.joined(separator: " ")
             return .usage(
-                "`\(verb)` does not support --dry-run: nothing was changed",
+                "`\(command)` does not support --dry-run: nothing was changed",
                 hint: "the command is read-only, or its effect cannot be simulated; \(help)")
         }
         let ends: [any ParsableCommand.Type] = [
@@ -126,10 +126,7 @@ enum UsageError {
         guard let unknown, let own = synonyms[unknown], let noun = path.last else { return nil }
         // `kubectl delete pod web` is about a kind first, and apps would go that are called so.
         guard path.count > 1 || unknown == "remove" else { return nil }
-        let isThere = noun.configuration.subcommands.contains { command in
-            command._commandName == own || command.configuration.aliases.contains(own)
-        }
-        guard isThere else { return nil }
+        guard subcommands(of: [], root: noun).contains(own) else { return nil }
         var words = arguments
         words[path.count - 1] = own
         return words
@@ -151,21 +148,17 @@ enum UsageError {
     static func verb(
         _ arguments: [String], root: any ParsableCommand.Type
     ) -> (type: any ParsableCommand.Type, words: Int)? {
-        guard let path = verbPath(arguments, root), let last = path.last else { return nil }
-        return (last, path.count - 1)
-    }
-
-    private static func verbPath(_ arguments: [String], _ root: any ParsableCommand.Type) -> [any ParsableCommand.Type]?
-    {
         let (path, unknown) = walk(arguments, root)
         guard unknown == nil, let last = path.last else { return nil }
-        if last.configuration.subcommands.isEmpty { return path }
         // These verbs also have subcommands.
-        return last == DaemonCommand.self || last == ClusterBackup.self || last == ImageScanCommand.self ? path : nil
+        let isVerb: Bool =
+            last.configuration.subcommands.isEmpty || last == DaemonCommand.self || last == ClusterBackup.self
+            || last == ImageScanCommand.self
+        return isVerb ? (last, path.count - 1) : nil
     }
 
     /// The commands the arguments name, and the first word that should name one and does not.
-    private static func walk(
+    static func walk(
         _ arguments: [String], _ root: any ParsableCommand.Type
     ) -> (path: [any ParsableCommand.Type], unknown: String?) {
         var path = [root]
@@ -183,9 +176,4 @@ enum UsageError {
 
 extension String {
     fileprivate var replacingQuotes: String { String(map { $0 == "'" ? "`" : $0 }) }
-
-    fileprivate func range(of text: String) -> Range<Index>? {
-        for start in indices where self[start...].hasPrefix(text) { return start..<index(start, offsetBy: text.count) }
-        return nil
-    }
 }

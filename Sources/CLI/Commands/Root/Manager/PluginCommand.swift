@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
-package import ArgumentParser
+internal import ArgumentParser
 internal import Console
 internal import Glibc
 internal import Model
 
-package struct PluginCommand: ParsableCommand {
-    package static let configuration: CommandConfiguration = CommandConfiguration(
+struct PluginCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
         commandName: "plugin", abstract: "Manage programs that add commands to this CLI.",
         discussion: """
             `hivemind NAME ARGUMENTS` runs the program hivemind-NAME or mllm-NAME, unless
@@ -14,11 +14,10 @@ package struct PluginCommand: ParsableCommand {
             ~/.config/hivemind/plugins and then in PATH.
             """, subcommands: [PluginList.self, PluginInstall.self, PluginRemove.self])
 
-    package init() {}
 }
 
 struct PluginList: WatchableVerb {
-    static let configuration: CommandConfiguration = CommandConfiguration(
+    static let configuration = CommandConfiguration(
         verb: "ls", abstract: "List plugins.", example: "plugin ls")
 
     @OptionGroup var watch: WatchOption
@@ -35,7 +34,7 @@ struct PluginList: WatchableVerb {
 }
 
 struct PluginRemove: AsyncParsableCommand {
-    static let configuration: CommandConfiguration = CommandConfiguration(
+    static let configuration = CommandConfiguration(
         verb: "rm", abstract: "Remove a plugin that was installed with `plugin install`.", example: "plugin rm report")
 
     @Argument(help: "Name of the plugin.") var name: String

@@ -60,7 +60,7 @@ struct PluginInstall: AsyncParsableCommand {
     private func commandName(_ plugins: Plugins) throws(CLIError) -> String {
         let file: Substring = source.prefix { !isURL || ($0 != "?" && $0 != "#") }.split(separator: "/").last ?? ""
         let name: String = plugins.name(ofFile: self.name ?? String(file.prefix { $0 != "." }))
-        guard !Plugins.reserved.contains(name), !Plugins.commands.isBuiltIn(name) else {
+        guard !Plugins.reserved.contains(name), !PluginLaunch.isBuiltIn(name) else {
             throw CLIError(.conflict, "`\(name)` is a built-in command", hint: "choose another name with --name")
         }
         guard Plugins.isName(name) else {

@@ -1,24 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
-package import Console
+internal import Console
 internal import FoundationEssentials
 internal import Glibc
 
 /// Finds the programs named `hivemind-NAME` and `mllm-NAME` in the user's plugin directory and in PATH.
-package struct Plugins: Sendable {
-    package struct Plugin: Encodable, Sendable {
-        package var name: String
-        package var path: String
+struct Plugins: Sendable {
+    struct Plugin: Encodable, Sendable {
+        var name: String
+        var path: String
         /// Why the plugin is never run.
         var warning: String?
     }
-
-    /// Set by the root command, which this module cannot import.
-    package struct Commands: Sendable {
-        var isBuiltIn: @Sendable (String) -> Bool
-    }
-
-    @TaskLocal package static var commands: Commands = Commands { _ in false }
 
     /// Hivemind's own programs.
     static let reserved: Set<String> = ["log", "fleet"]
@@ -29,7 +22,7 @@ package struct Plugins: Sendable {
     /// The program's own name comes first.
     let prefixes: [String]
 
-    package init(_ terminal: Terminal) {
+    init(_ terminal: Terminal) {
         directory = ContextFile(terminal).directory.map { "\($0)/plugins" }
         let path: [String] = (terminal.setting("PATH") ?? "").split(separator: ":").map { String($0) }
         directories = [directory].compactMap { $0 } + path
@@ -42,7 +35,7 @@ package struct Plugins: Sendable {
     }
 
     /// The plugin with the longest name that the first words spell: `db dump` prefers `db-dump` to `db`.
-    package func find(_ words: [String]) -> (path: String, arguments: [String])? {
+    func find(_ words: [String]) -> (path: String, arguments: [String])? {
         let names: ArraySlice<String> = words.prefix(4).prefix(while: Self.isName)
         for count in names.indices.map({ $0 + 1 }).reversed() {
             if let path = path(of: names.prefix(count).joined(separator: "-")) {
@@ -53,7 +46,7 @@ package struct Plugins: Sendable {
     }
 
     /// In the order of the search.
-    package func all() -> [Plugin] {
+    func all() -> [Plugin] {
         var plugins: [Plugin] = []
         // /bin is often a link to /usr/bin.
         var seen: Set<String> = []
@@ -62,9 +55,10 @@ package struct Plugins: Sendable {
             let files: [String] = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
             for file in files.sorted() {
                 guard let prefix = prefixes.first(where: { file.hasPrefix($0) }) else { continue }
-                let plugin: Plugin = Plugin(name: String(file.dropFirst(prefix.count)), path: "\(directory)/\(file)")
+                var plugin: Plugin = Plugin(name: String(file.dropFirst(prefix.count)), path: "\(directory)/\(file)")
                 guard Self.isName(plugin.name), Self.isFile(plugin.path) else { continue }
-                plugins.append(Plugin(name: plugin.name, path: plugin.path, warning: warning(about: plugin)))
+                plugin.warning = warning(about: plugin)
+                plugins.append(plugin)
             }
         }
         return plugins
@@ -77,7 +71,7 @@ package struct Plugins: Sendable {
 
     private func warning(about plugin: Plugin) -> String? {
         if access(plugin.path, X_OK) != 0 { return "not executable" }
-        if Self.commands.isBuiltIn(plugin.name) { return "hidden by a built-in command" }
+        if PluginLaunch.isBuiltIn(plugin.name) { return "hidden by a built-in command" }
         return path(of: plugin.name).flatMap { $0 == plugin.path ? nil : "hidden by \($0)" }
     }
 
@@ -86,7 +80,7 @@ package struct Plugins: Sendable {
             == .typeRegular
     }
 
-    private static func resolved(_ path: String) -> String {
+    static func resolved(_ path: String) -> String {
         guard let buffer = realpath(path, nil) else { return path }
         defer { free(buffer) }
         return String(cString: buffer)

@@ -2,19 +2,18 @@
 internal import APIClient
 internal import APIModel
 internal import Admission
-package import ArgumentParser
+internal import ArgumentParser
 internal import CommandSupport
 internal import Console
 internal import Model
 internal import Projects
 
-package struct PolicyCommand: ParsableCommand {
-    package static let configuration: CommandConfiguration = CommandConfiguration(
+struct PolicyCommand: ParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "admission", abstract: "Limit the models and images that may be installed and deployed.",
         discussion: "For network policies, see `hivemind network policy`.",
         subcommands: [PolicyApply.self, PolicyList.self, PolicyInfo.self, PolicyDelete.self])
 
-    package init() {}
 }
 
 struct PolicyApply: AsyncParsableCommand {
