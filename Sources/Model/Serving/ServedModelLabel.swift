@@ -39,3 +39,11 @@ public struct ServedModelLabel: Hashable, Codable, Sendable {
 
     func text() throws -> String { String(decoding: try JSON.encode(self), as: UTF8.self) }
 }
+
+extension ServiceSpec {
+    /// The hint when a served model lacks memory; nil for other services.
+    public var modelMemoryFix: String? {
+        guard ServedModelLabel(self) != nil else { return nil }
+        return "give the model more memory with `resources` in its definition, or use smaller weights"
+    }
+}

@@ -25,6 +25,11 @@ public struct WeightsFile: Hashable, Codable, Sendable {
     /// Directories and the name at the end.
     public var names: [String] { path.splitBytes(at: "/") }
 
+    /// The same for all shards of a GGUF model, such as `m-00001-of-00003.gguf`, and different for other files.
+    public static func shardGroup(of path: String) -> Substring {
+        path.dropLast("00003.gguf".count).hasSuffix("-of-") ? path.dropLast("00001-of-00003.gguf".count) : path[...]
+    }
+
     /// Why a file cannot lie there, nil when it can: whoever runs a hub must not choose other places of the node.
     public static func fault(ofPath path: String) -> String? {
         let names = path.splitBytes(at: "/", omittingEmpty: false)

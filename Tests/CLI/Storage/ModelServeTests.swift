@@ -139,6 +139,25 @@ import Testing
         }
     }
 
+    @Test func `the warning about memory counts only the served file and its shards`() async {
+        let paths: [String] = ["q4.gguf", "q8-00001-of-00002.gguf", "q8-00002-of-00002.gguf"]
+        let installed = WeightsView(
+            name: "qwen", namespace: "default", model: "a/Q", endpoint: "https://hub.example", revision: "main",
+            commit: "c0", sizeBytes: 15 << 30, fileCount: 3,
+            files: paths.map { WeightsFile(path: $0, sizeBytes: 5 << 30, digest: nil) },
+            volumes: [WeightsVolumeView(volume: "model-qwen", node: "alpha", phase: .ready)], createdAt: Sample.start)
+        for (file, warns) in [(paths[0], false), (paths[1], true)] {
+            let daemon = DeployTests.daemon(Sample.rollout(.succeeded), isNew: true)
+                .on("GET /v1/volumes/model-qwen", .ok(Self.volume(bytes: 15 << 30)))
+                .on("GET /v1/weights/qwen", .ok(installed))
+                .on("GET /v1/weights", .ok(ItemList(items: [installed], index: 5)))
+            let text = "name: web\nruntime: llama.cpp\nweights: qwen\nfile: \(file)\nresources: {memory: 8g}\n"
+            let result = await model("apply", "-f", "a.yaml", daemon: daemon, files: ["a.yaml": text])
+            #expect(result.status == 0 && result.err.contains("the weights are 10") == warns, "\(result)")
+            expectEqual(result.err.contains("memory limit"), warns, "\(result)")
+        }
+    }
+
     @Test func `a model without weights is not served`() async {
         let installed = WeightsView(
             name: "qwen", namespace: "default", model: "a/Q", endpoint: "https://hub.example", revision: "main",

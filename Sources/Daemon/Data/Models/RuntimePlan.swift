@@ -125,9 +125,9 @@ package struct RuntimePlan: Sendable {
 
     /// Prefers Q4_K_M, the usual balance of size and quality, then the largest file that fits, then the smallest.
     private func ggufFile(for node: Node) -> (path: String, bytes: Int64) {
-        // A large model has parts, `m-00001-of-00003.gguf`, and llama.cpp takes the first.
+        // llama.cpp takes the first shard.
         let groups: [Substring: [WeightsFile]] = Dictionary(grouping: files.filter { ModelProfile.isGGUF($0.path) }) {
-            file in file.path.firstRange(of: "-of-").map { file.path[..<$0.lowerBound].dropLast(5) } ?? file.path[...]
+            WeightsFile.shardGroup(of: $0.path)
         }
         let all: [(path: String, bytes: Int64)] = groups.values
             .map { (path: $0.map(\.path).min() ?? "", bytes: WeightsMemory.estimate($0) ?? 0) }

@@ -10,6 +10,7 @@ import Testing
         ([("model.safetensors", 1_000), ("pytorch_model.bin", 1_000), ("onnx/model.onnx", 900)], 1_200),
         ([("model-00001-of-00001.safetensors", 500), ("consolidated.safetensors", 500)], 600),
         ([("consolidated.00.pth", 500), ("tokenizer.model", 100)], 600),
+        ([("mix-of-experts-Q4.gguf", 400), ("mix-of-experts-Q8.gguf", 800)], 960),
         ([("m-Q4.gguf", 400), ("m-Q8-00001-of-00002.gguf", 500), ("m-Q8-00002-of-00002.gguf", 300)], 960),
         ([("pytorch_model.bin", 100), ("training_args.bin", 100)], 120),
         ([("config.json", 5), ("training_args.bin", 100)], nil),

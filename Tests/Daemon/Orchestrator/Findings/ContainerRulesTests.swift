@@ -128,6 +128,18 @@ struct ContainerRulesTests {
         try expect("process_stopped", "") { $0.usage.isStopped = true }
     }
 
+    @Test func `a served model that was killed for memory is told to change its definition`() throws {
+        for limit in [Int64?.none, 64 << 20] {
+            var scene = Scene()
+            scene.spec.labels[ServedModelLabel.key] = #"{"runtime":"llama.cpp","port":8080}"#
+            scene.spec.resources.memoryBytes = limit
+            scene.crash(137, outOfMemory: true)
+            let finding: Finding = try #require(try scene.findings().first)
+            let fix: String = finding.advice?.text ?? ""
+            #expect(fix.contains("`resources`") && !fix.contains("leak") && !fix.contains("--memory"), "\(finding)")
+        }
+    }
+
     @Test func `a mount that is full, read-only or of another user is named`() throws {
         try expect("mount_full", "--tmpfs /dev/shm:size=256m") {
             $0.inspected.spaces = [.init(target: "/dev/shm", bytes: 64 << 20, freeBytes: 0, inodes: 9, freeInodes: 1)]

@@ -4,6 +4,7 @@ internal import APIModel
 internal import Admission
 internal import CommandSupport
 package import Console
+internal import Deploys
 internal import Model
 internal import Projects
 
@@ -63,12 +64,8 @@ struct ModelServeCheck: Sendable {
         var found: [VolumeView] = []
         // Of a thousand replicas not each is asked about.
         for name in names.prefix(Self.volumesMax) {
-            do {
-                let volume = try await client.call(VolumeAPI.get, name)
-                found.append(volume.value)
-            } catch let error as CLIError where error.exit == .notFound {
-                missing.append(name)
-            }
+            let volume = try await ifFound { try await client.call(VolumeAPI.get, name) }
+            if let volume { found.append(volume.value) } else { missing.append(name) }
         }
         let installed = try await client.call(WeightsAPI.list).value.items
         guard missing.isEmpty else {
@@ -79,7 +76,8 @@ struct ModelServeCheck: Sendable {
                     hint: Self.advice(model, installed))
             ]
         }
-        if let gap = try await gap(in: found, installed, for: model) { return [gap] }
+        var listed: [WeightsFile] = []
+        if let gap = try await gap(in: found, installed, for: model, listed: &listed) { return [gap] }
         guard let first = found.first, let size = first.usedBytes else {
             return [Item("weights", .pass, "in \(names.count == 1 ? "volume `\(name)`" : "\(names.count) volumes")")]
         }
@@ -90,11 +88,17 @@ struct ModelServeCheck: Sendable {
                     hint: "copy weights into it, or download a model with `hivemind model install`")
             ]
         }
-        if let memory = model.memoryBytes, memory < size, model.devices.isEmpty, model.gpus == nil {
+        var loaded: Int64 = size
+        // Other GGUF files are other quantisations. Only an installed model lists the sizes of its files.
+        if let file = model.file, file.hasSuffix(".gguf") {
+            let group: Substring = WeightsFile.shardGroup(of: file)
+            loaded = listed.filter { WeightsFile.shardGroup(of: $0.path) == group }.reduce(0) { $0 + $1.sizeBytes }
+        }
+        if let memory = model.memoryBytes, memory < loaded, model.devices.isEmpty, model.gpus == nil {
             return [
                 Item(
                     "weights", .warn,
-                    "the weights are \(Format.bytes(size)), but the model's memory limit is "
+                    "the weights are \(Format.bytes(loaded)), but the model's memory limit is "
                         + "\(Format.bytes(memory))",
                     hint: "raise the memory limit, or use smaller weights")
             ]
@@ -118,9 +122,10 @@ struct ModelServeCheck: Sendable {
     }
 
     /// What an installed model lacks, while it is on its way or for good.
-    private func gap(in found: [VolumeView], _ installed: [WeightsView], for served: ServedModelDefinition) async throws
-        -> Item?
-    {
+    private func gap(
+        in found: [VolumeView], _ installed: [WeightsView], for served: ServedModelDefinition,
+        listed: inout [WeightsFile]
+    ) async throws -> Item? {
         func isFound(_ volume: WeightsVolumeView, of model: WeightsView) -> Bool {
             found.contains { $0.name == volume.volume && $0.namespace == model.namespace }
         }
@@ -137,7 +142,8 @@ struct ModelServeCheck: Sendable {
         }
         guard served.file != nil || served.runtime != ServedModelRuntime.custom else { return nil }
         let whole = try await client.call(WeightsAPI.get, model.name)
-        let paths = (whole.value.files ?? []).map(\.path)
+        listed = whole.value.files ?? []
+        let paths = listed.map(\.path)
         guard !paths.isEmpty else { return nil }
         guard let file = served.file else { return Self.noWeights(among: paths, of: model.name, for: served) }
         let named: [String] = paths.filter { $0 == file || $0.hasPrefix("\(file)/") }
@@ -224,10 +230,7 @@ struct ModelServeCheck: Sendable {
                 ] : []
         }
         var own: String?
-        if isSocket {
-            let status = try await client.call(SystemAPI.status)
-            own = status.value.node
-        }
+        if isSocket { own = try await client.call(SystemAPI.status).value.node }
         let others = nodes.filter { $0 != own }
         guard !nodes.isEmpty, others.isEmpty else {
             let places = others.isEmpty ? "the model's node" : others.joined(separator: ", ")

@@ -27,16 +27,10 @@ public enum WeightsMemory {
         return (parts.isEmpty ? files : parts).reduce(0) { $0 + $1.sizeBytes }
     }
 
-    /// Each is a whole model of another precision; large ones come in parts, `m-00001-of-00003.gguf`.
+    /// Each is a whole model of another precision.
     private static func largest(_ files: [WeightsFile]) -> Int64 {
-        var sizes: [String: Int64] = [:]
-        for file in files {
-            var name = file.path
-            if let part = name.firstRange(of: "-of-") {
-                name = String(name[..<part.lowerBound].dropLast("-00001".count))
-            }
-            sizes[name, default: 0] += file.sizeBytes
-        }
+        var sizes: [Substring: Int64] = [:]
+        for file in files { sizes[WeightsFile.shardGroup(of: file.path), default: 0] += file.sizeBytes }
         return sizes.values.max() ?? 0
     }
 }

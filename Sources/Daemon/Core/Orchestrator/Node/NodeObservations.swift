@@ -148,7 +148,7 @@ extension NodeReconciler {
             at: at, exitCode: nil,
             reason: Reason(
                 .outOfMemory, "one of its processes was killed because the container ran out of memory",
-                hint: "raise --memory, or check for a memory leak"))
+                hint: local.row.spec.modelMemoryFix ?? "raise --memory, or check for a memory leak"))
     }
 
     private static func stopped(_ local: inout Local, now: Timestamp) {
@@ -243,7 +243,8 @@ extension NodeReconciler {
     /// A container ended by itself.
     private static func ended(_ local: inout Local, _ started: StartedContainer, _ exit: ExitStatus, now: Timestamp) {
         let replaced = local.replacing
-        let cause: Reason = started.hookFailure ?? exit.reason
+        var cause: Reason = started.hookFailure ?? exit.reason
+        if cause.code == .outOfMemory, let fix = local.row.spec.modelMemoryFix { cause.hint = fix }
         local.replacing = nil
         local.health = nil
         local.status.ready = false

@@ -150,8 +150,9 @@ package enum TaskFaults {
         let mebibytes: Int64 = max(1, limit >> 20)
         let update = FixAction(
             .appUpdate, task.app, options: [("service", task.service), ("memory", "\(mebibytes * 2)m")])
+        let advice: Hint = "fix the memory leak or raise the limit: \(update)"
         return Reason(
             reason.code, "\(reason.message) (the limit is \(mebibytes) MiB)",
-            advice: "fix the memory leak or raise the limit: \(update)")
+            advice: task.spec.modelMemoryFix.map { Hint(text: $0) } ?? advice)
     }
 }

@@ -89,6 +89,14 @@ struct ExaminedTask {
     var ageMilliseconds: Int64 { row.status.startedAt.map { facts.now - $0 } ?? 0 }
     var nodeName: String { facts.nodeName(row.node) }
 
+    var memoryFix: String { row.spec.modelMemoryFix ?? "fix the memory leak or raise the limit" }
+
+    /// Doubles the limit. Nil for a served model, whose next `model apply` would undo the update.
+    var memoryFlags: FixAction.Options? {
+        guard let limit = spec.resources.memoryBytes, limit > 0, row.spec.modelMemoryFix == nil else { return nil }
+        return [("memory", "\(max(1, limit >> 20) * 2)m")]
+    }
+
     /// The runtime could not start its command.
     var hasStartFailed: Bool {
         [.commandNotFound, .commandNotExecutable].contains((failedRollout?.reason ?? row.status.reason)?.code)

@@ -10,12 +10,12 @@ enum MemoryRule {
 
     static func find(_ task: ExaminedTask) -> Finding? {
         let limit: Int64 = task.spec.resources.memoryBytes ?? 0
-        let flags: FixAction.Options? = limit > 0 ? [("memory", "\(max(1, limit >> 20) * 2)m")] : nil
         if let error = task.ongoing(.heap) {
             return task.finding(
                 "heap_exhausted", "the program reached the memory limit of its language runtime", error: error,
                 fix: "raise that limit (-Xmx, --max-old-space-size or memory_limit)"
-                    + (limit > 0 ? ", or the container's, from which Java and Node.js derive it" : ""), flags: flags)
+                    + (limit > 0 ? ", or the container's, from which Java and Node.js derive it" : ""),
+                flags: task.memoryFlags)
         }
         guard let usage = task.usage, limit > 0 else { return nil }
         let percent: Int64 = usage.memoryBytes / max(1, limit / 100)
@@ -32,6 +32,6 @@ enum MemoryRule {
         return task.finding(
             "memory_at_limit", "is at its memory limit of \(ExaminedTask.mebibytes(limit)), and \(effect)",
             evidence: ["it uses \(ExaminedTask.mebibytes(usage.memoryBytes)) without the page cache"],
-            fix: "fix the memory leak or raise the limit", flags: flags, explains: usage.isWaitingForMemory)
+            fix: task.memoryFix, flags: task.memoryFlags, explains: usage.isWaitingForMemory)
     }
 }

@@ -23,13 +23,13 @@ enum OutOfMemoryRule {
             let mebibytes: Int64 = max(1, limit >> 20)
             finding = task.finding(
                 "out_of_memory", "\(incident.reason.message) (the limit is \(mebibytes) MiB)",
-                fix: "fix the memory leak or raise the limit", flags: [("memory", "\(mebibytes * 2)m")],
-                explains: isCause)
+                fix: task.memoryFix, flags: task.memoryFlags, explains: isCause)
         } else {
             finding = task.finding(
                 "out_of_memory", "a process was killed because node `\(task.nodeName)` ran out of memory",
                 evidence: ["the service has no memory limit"],
-                fix: "set --memory and --reserve-memory for the apps on that node, or add memory", explains: isCause)
+                fix: task.row.spec.modelMemoryFix
+                    ?? "set --memory and --reserve-memory for the apps on that node, or add memory", explains: isCause)
         }
         guard !isCause else { return finding }
         (finding.at, finding.reasonCode, finding.replaces) = (incident.at, .outOfMemory, ["task_failed_earlier"])
