@@ -92,8 +92,8 @@ public struct ServedModelRuntime: Hashable, Sendable {
             called: "{model}"),
         ServedModelRuntime(
             name: "tei", title: "Text Embeddings Inference",
-            image: "ghcr.io/huggingface/text-embeddings-inference:cpu-1.8",
-            deviceImages: ["nvidia.com/": "ghcr.io/huggingface/text-embeddings-inference:cuda-1.8"],
+            image: "ghcr.io/huggingface/text-embeddings-inference:cpu-1.9",
+            deviceImages: ["nvidia.com/": "ghcr.io/huggingface/text-embeddings-inference:cuda-1.9"],
             ofWeights: ["--model-id", "{model}"], ofFetch: ["--model-id", "{model}"],
             arguments: ["--hostname", "0.0.0.0", "--port", "{port}"],
             ofContext: ["--max-batch-tokens", "{context}"], port: 80, health: "/health", cachePath: "/data"),
