@@ -152,8 +152,8 @@ apps-test: ## Deploy, use, update, roll back and delete ten Compose applications
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@scripts/apps-test $(CASES)
 
-model-test: ## Install, serve, promote and remove a real model on three nodes (as root)
-	@scripts/setup test
+model-test: ## Install, serve, promote and remove two real models on three nodes (as root)
+	@scripts/setup test model
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@scripts/model-test
 
