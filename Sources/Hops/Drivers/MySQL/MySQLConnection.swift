@@ -27,7 +27,7 @@ public final class MySQLConnection: DatabaseConnection {
         library = try MySQLLibrary.shared.get()
         guard let handle = library.create(nil) else { throw HopsError(.failed, "cannot initialize libmariadb") }
         (self.handle, self.address, self.endpoint) = (handle, address, endpoint ?? address.endpoint)
-        try connect(seconds: min(seconds, 10))
+        try connect(seconds: min(seconds, 10), triesTLS: address.tls != .disable)
         deadline = SocketDeadline(socket: library.socket(handle), seconds: seconds)
         _ = try rows(allowsWrites ? "SET SESSION autocommit = 1" : "SET SESSION TRANSACTION READ ONLY")
         // The server gets the deadline too, because it does not notice that a client has left.
@@ -141,7 +141,7 @@ public final class MySQLConnection: DatabaseConnection {
 
     private static let notSystem = "NOT IN ('information_schema', 'mysql', 'performance_schema', 'sys')"
 
-    private func connect(seconds: Int) throws {
+    private func connect(seconds: Int, triesTLS: Bool) throws {
         func set(_ option: MySQLLibrary.Option, _ value: some BitwiseCopyable) {
             withUnsafePointer(to: value) { _ = library.setOption(handle, option.rawValue, $0) }
         }
@@ -152,7 +152,7 @@ public final class MySQLConnection: DatabaseConnection {
         set(.localInfile, UInt32(0))
         // Always TCP: over the local socket, the server may trust the user that this process runs as.
         set(.transport, UInt32(1))
-        set(.useTLS, address.tls != .disable)
+        set(.useTLS, triesTLS)
         set(.verifyCertificate, verifies)
         _ = library.setOption(handle, MySQLLibrary.Option.characterSet.rawValue, "utf8mb4")
         if verifies { _ = library.setOption(handle, MySQLLibrary.Option.caFile.rawValue, address.caFile) }
@@ -161,6 +161,12 @@ public final class MySQLConnection: DatabaseConnection {
         let started = ContinuousClock.now
         guard library.connect(handle, address.host, user, password, address.database, port, nil, flags) != nil else {
             let number = library.errorNumber(handle)
+            var capabilities: UInt = 0
+            _ = library.info(handle, 31, &capabilities)  // MARIADB_CONNECTION_SERVER_CAPABILITIES
+            // If the server lacks CLIENT_SSL, libmariadb still logs in as with TLS, which MySQL rejects.
+            if number == 1045, triesTLS, capabilities & 2048 == 0 {
+                return try connect(seconds: seconds, triesTLS: false)
+            }
             // Foreign text: error 2002 can also carry a server's reason, such as too many connections.
             if number == 2005 || lastError().message.containsBytes("Can't connect to") {
                 let reason = number == 2005 ? "the host name is unknown" : "it accepts no connection"

@@ -16,6 +16,7 @@ struct MySQLLibrary: Sendable {
 
     let create: @convention(c) (Handle?) -> Handle?
     let setOption: @convention(c) (Handle, Int32, UnsafeRawPointer) -> Int32
+    let info: @convention(c) (Handle, Int32, UnsafeMutablePointer<UInt>) -> Int8
     let connect: @convention(c) (Handle, Text, Text, Text, Text?, UInt32, Text?, UInt) -> Handle?
     let close: @convention(c) (Handle) -> Void
     let socket: @convention(c) (Handle) -> Int32
@@ -37,6 +38,7 @@ struct MySQLLibrary: Sendable {
         let library = try SharedLibrary("libmariadb.so.3", package: "libmariadb3")
         create = try library.function("mysql_init")
         setOption = try library.function("mysql_options")
+        info = try library.function("mariadb_get_info")
         connect = try library.function("mysql_real_connect")
         close = try library.function("mysql_close")
         socket = try library.function("mysql_get_socket")
