@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Starts real PostgreSQL, MariaDB, S3 and Valkey servers on loopback. `scripts/setup connectors` installs them."""
+"""Starts real PostgreSQL, MariaDB, MySQL, S3 and Valkey servers on loopback (`scripts/setup connectors`)."""
 
 import contextlib
 import http.client
@@ -118,18 +118,34 @@ class MariaDB(Database):
     def prepare(self):
         common = ["--no-defaults", f"--datadir={self.directory}/data", "--innodb-log-file-size=4M"]
         self.run(program("mariadb-install-db"), *common, "--auth-root-authentication-method=normal", "--skip-test-db")
+        self.client = program("mariadb")
+        return [program("mariadbd"), *common, *self.settings()]
+
+    def settings(self):
         self.ca, key = self.certificate("server")
         settings = ["bind-address=127.0.0.1", f"port={self.port}", f"socket={self.directory}/socket", "general-log"]
         settings += [f"general-log-file={self.directory}/queries", "default-time-zone=+09:00", "skip-name-resolve"]
         settings += [f"ssl-cert={self.ca}", f"ssl-key={key}", "character-set-server=utf8mb4"]
-        return [program("mariadbd"), *common, *(f"--{setting}" for setting in settings)]
+        return [f"--{setting}" for setting in settings]
 
     def ping(self):
         self.sql("SELECT 1", "mysql")
 
     def sql(self, text, database="shop"):
         options = ["--no-defaults", "-NB", "-uroot", "--default-character-set=utf8mb4", "-S", self.directory / "socket"]
-        return self.run(program("mariadb"), *options, database, stdin=text)
+        return self.run(self.client, *options, database, stdin=text)
+
+
+class MySQL(MariaDB):
+    def prepare(self):
+        # It is installed in the cache, which only this user can read.
+        self.as_user.pop("user", None)
+        server, self.client = CACHE / "mysql/bin/mysqld", CACHE / "mysql/bin/mysql"
+        assert server.exists(), f"{server} is missing; run scripts/setup connectors"
+        common = ["--no-defaults", f"--datadir={self.directory}/data", "--innodb-redo-log-capacity=8M", "--user=root"]
+        self.run(server, *common, "--initialize-insecure")
+        # As in MariaDB, the server may write files, and functions may write rows. Only hops prevents it.
+        return [server, *common, *self.settings(), "--mysqlx=OFF", "--secure-file-priv=", "--skip-log-bin"]
 
 
 class S3(Server):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Connectors against real PostgreSQL, MariaDB and S3 servers."""
+"""Connectors against real PostgreSQL, MariaDB, MySQL and S3 servers."""
 
 import decimal
 import json
@@ -151,29 +151,26 @@ class Postgres(DatabaseContract, HopsTest):
         self.assertEqual(self.json("connector", "preview", "db", "--schema=Odd's", '--table=My "View'), [{"n": 7}])
 
 
-class MariaDB(DatabaseContract, HopsTest):
-    scheme, product, sleep = "mysql", "MariaDB", "SELECT sleep(600)"
+class MySQLContract(DatabaseContract):
+    scheme, sleep = "mysql", "SELECT sleep(600)"
 
     @classmethod
     def setUpClass(cls):
-        cls.server = cls.enterClassContext(servers.MariaDB())
+        cls.server = cls.enterClassContext(getattr(servers, cls.product)())
         out = cls.server.directory / "out"
         cls.writes = (f"SELECT 1 INTO OUTFILE '{out}'", "SET GLOBAL max_connections = 50")
         password = servers.PASSWORD.replace("\\", "\\\\").replace("'", "''")
-        cls.server.sql(f"CREATE DATABASE shop; GRANT ALL ON *.* TO app IDENTIFIED BY '{password}'", "mysql")
+        user = f"CREATE USER app IDENTIFIED BY '{password}'; GRANT ALL ON *.* TO app"
+        cls.server.sql(f"CREATE DATABASE shop; {user}", "mysql")
         cls.server.sql(f"""
+            SET sql_mode = 'STRICT_ALL_TABLES';
             CREATE TABLE users (id bigint, seen timestamp(6), name text, balance decimal(30,10), score double,
                 active boolean, born date, photo blob);
             INSERT INTO users VALUES (1, '2024-01-31 17:00:00.000001', x'{TEXT.encode().hex()}',
                 12345678901234567890.0123456789, 0.30000000000000004, true, '2024-02-29', x'6100ff'),
                 (2, now(), '', 0, 0, false, NULL, ''), (3, now(), NULL, NULL, NULL, NULL, '0000-00-00', NULL);
-            CREATE TABLE wide (big bigint unsigned, bits bit(9), kind enum('a', 'b'), span time);
-            INSERT INTO wide VALUES (18446744073709551615, 257, 'b', '30:00:00');
             DELIMITER //
             CREATE FUNCTION wipe() RETURNS int BEGIN DELETE FROM users; RETURN 1; END //""")
-
-    def series(self, count):
-        return f"SELECT seq AS id FROM seq_1_to_{count}"
 
     def query_log(self):
         return self.server.directory / "queries"
@@ -182,13 +179,70 @@ class MariaDB(DatabaseContract, HopsTest):
         self.create("encrypted", self.url + "?useSSL=true")
         usual = self.server.command
         self.addCleanup(self.server.restart, usual)
-        self.server.restart([word for word in usual if not word.startswith("--ssl")])
+        self.server.restart([word for word in usual if not word.startswith("--ssl")] + [self.no_tls])
         self.hops("connector", "test", "db")
         self.assertRegex(self.fails("connector", "test", "encrypted", code=3), "TLS|SSL")
 
     def test_types_that_only_mysql_has(self):
-        rows = self.json("connector", "preview", "db", "--table=shop.wide")
-        self.assertEqual(rows, [{"big": 2**64 - 1, "bits": 257, "kind": "b", "span": "30:00:00"}])
+        cases = [
+            ("int unsigned", "4294967295", "bigint", 2**32 - 1),
+            ("tinyint unsigned", "255", "smallint", 255),
+            ("smallint unsigned", "65535", "int", 65535),
+            ("mediumint unsigned", "16777215", "int", 2**24 - 1),
+            ("bigint unsigned", "18446744073709551615", "decimal(20,0)", 2**64 - 1),
+            ("decimal(38,2)", f"-{'9' * 36}.99", "decimal(38,2)", f"-{'9' * 36}.99"),
+            ("decimal(4,2) unsigned", "99.99", "decimal(4,2)", "99.99"),
+            ("decimal(65,30)", "1.5", "double", "1.5"),
+            ("bit(9)", "257", "bigint", 257),
+            ("enum('a', 'b')", "'b'", "string", "b"),
+            ("set('a', 'b')", "'a,b'", "string", "a,b"),
+            ("time", "'30:00:00'", "string", "30:00:00"),
+            ("year", "2024", "int", 2024),
+            ("datetime(6)", "'2024-01-31 17:00:00.000001'", "timestamp", "2024-01-31 17:00:00.000001"),
+            ("json", """'{"ü": [1, "😀", null]}'""", "string", '{"ü": [1, "😀", null]}'),
+            ("varchar(9) CHARACTER SET latin1", "'Größe'", "string", "Größe"),
+            ("varchar(9) COLLATE utf8mb4_bin", "'東京😀'", "string", "東京😀"),
+            ("varbinary(9)", "x'6100ff'", "binary", "a\\x00\\xFF"),
+        ]
+        definitions, literals, types, values = map(list, zip(*cases, strict=True))
+        columns = ", ".join(f"c{index} {definition}" for index, definition in enumerate(definitions))
+        self.server.sql(f"CREATE TABLE größen ({columns}); INSERT INTO größen VALUES ({', '.join(literals)})")
+        group = self.json("fg", "create-external", "g", "--connector=db", "--table=shop.größen", "--primary-key=c0")
+        self.assertEqual([feature["type"] for feature in group["features"]], types)
+        (row,) = json.loads(self.hops("fg", "preview", "g", "--json"), parse_float=str)
+        self.assertEqual(list(row.values()), values)
+
+
+class MariaDB(MySQLContract, HopsTest):
+    product, no_tls = "MariaDB", "--skip-ssl"
+
+    def series(self, count):
+        return f"SELECT seq AS id FROM seq_1_to_{count}"
+
+
+class MySQL(MySQLContract, HopsTest):
+    product, no_tls = "MySQL", "--tls-version="
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        rows = ", ".join(f"({number})" for number in range(1000))
+        cls.server.sql(f"CREATE TABLE thousand (n int PRIMARY KEY); INSERT INTO thousand VALUES {rows}")
+
+    def series(self, count):
+        tables = f"thousand a, thousand b, thousand c WHERE a.n * 1000 + b.n < {count // 1000}"
+        return f"SELECT (a.n * 1000 + b.n) * 1000 + c.n AS id FROM {tables}"
+
+    def test_the_default_authentication_works_with_and_without_tls(self):
+        self.assertEqual(
+            self.server.sql("SELECT plugin FROM user WHERE user = 'app'", "mysql"), "caching_sha2_password"
+        )
+        self.create("plain", self.url + "?sslmode=disable")
+        for name in ("db", "plain"):
+            # The first login sends the password, with TLS or RSA. The second is checked against the server's cache.
+            self.server.sql("FLUSH PRIVILEGES")
+            self.hops("connector", "test", name)
+            self.hops("connector", "test", name)
 
 
 class S3(HopsTest):
