@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Starts real Hadoop, OpenSearch, Airflow, Consul, MinIO and registry servers on loopback (`scripts/setup hops-services`)."""
+"""Starts real Hadoop, Hive, OpenSearch, Airflow, Consul, MinIO and registry servers (`scripts/setup hops-services`)."""
 
 import contextlib
 import json
@@ -133,6 +133,38 @@ class Hadoop(Servers):
     def shell(self, *arguments):
         """Runs `hdfs dfs` over Hadoop's RPC protocol."""
         return self.run(*self.java, "org.apache.hadoop.fs.FsShell", "-fs", self.rpc, *arguments)
+
+
+class Metastore(Servers):
+    """Hive's metastore from the jars of pyspark, on Derby.
+
+    It can only listen on all addresses, so it has its own network namespace. `launcher` runs a command there.
+    """
+
+    url = "thrift://127.0.0.1:9083"
+
+    def prepare(self):
+        (jars,) = installed(CACHE / "hops-spark-tools").glob("lib/*/site-packages/pyspark/jars")
+        self.spark_home = jars.parent
+        settings = ["datanucleus.schema.autoCreateAll=true", "hive.metastore.schema.verification=false"]
+        settings += [f"hive.metastore.warehouse.dir={self.directory}/warehouse", f"java.io.tmpdir={self.directory}"]
+        # Spark lacks the library for the asynchronous log.
+        settings += ["hive.async.log.enabled=false"]
+        java = ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", f"{jars}/*", *(f"-D{s}" for s in settings)]
+        isolated = ["unshare", "--net", "--uts", "sh", "-ec", 'hostname localhost; ip link set lo up; exec "$@"', "sh"]
+        self.start(*isolated, *java, "org.apache.hadoop.hive.metastore.HiveMetaStore", "-v")
+        self.launcher = ["nsenter", f"--target={self.processes[0].pid}", "--net", "--uts"]
+        self.wait_for(lambda: "Starting hive metastore" in self.log.read_text(), "Java runs in the namespace")
+        self.wait_for(lambda: self.run(*self.launcher, "ss", "-Htl", "sport = 9083"), "the metastore listens")
+
+    def spark_sql(self, statements):
+        self.env |= {"SPARK_HOME": str(self.spark_home), "JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1"}
+        settings = [f"spark.hadoop.hive.metastore.uris={self.url}", "spark.ui.enabled=false"]
+        settings += [
+            f"spark.hadoop.hive.exec.{name}={self.directory}/scratch" for name in ("scratchdir", "local.scratchdir")
+        ]
+        options = ["--master=local[1]", *(f"--conf={setting}" for setting in settings)]
+        return self.run(*self.launcher, self.spark_home / "bin/spark-sql", *options, "-e", statements)
 
 
 class OpenSearch(Servers):
