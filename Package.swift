@@ -35,7 +35,7 @@ let targets: [Target] = [
     module("AWSSigning", "Base/AWSSigning", uses: "Crypto"),
     module("BaseText", "Base/Text", [.optimized]),
     module("Dockerfiles", "Base/Dockerfiles", [.optimized], uses: "BaseText"),
-    module("Idioms", "Idioms"),
+    module("Idioms", "Base/Idioms"),
     module("Programs", "Base/Programs", [.optimized], uses: "CLinux"),
     module("Archive", "Base/Archive", [.optimized], uses: "CUnpack Programs"),
     module("HTTPClient", "Base/HTTPClient", [.optimized], uses: "CCurl Programs"),
