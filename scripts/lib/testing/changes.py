@@ -49,7 +49,6 @@ TESTED_BY = {
     "Sources/Formats": "nodes/apps operations/apps operations/docker",
     "Sources/Formats/Kubernetes": "nodes/apps operations/kubernetes",
     "Sources/Hops": "hops",
-    "Sources/Idioms": "verbs nodes/apps",
     "Sources/Model": "verbs upgrades nodes/apps",
     "Sources/Network": "network nodes/web nodes/membership operations/clusters operations/vm",
     "Sources/Python": "hops/client hops/serving hops/views",
