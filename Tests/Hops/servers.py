@@ -7,8 +7,10 @@ import json
 import os
 import shutil
 import socket
+import socketserver
 import subprocess
 import tempfile
+import threading
 import urllib.parse
 import urllib.request
 from pathlib import Path
@@ -25,6 +27,31 @@ def program(name):
     if not path:
         raise AssertionError(f"{name} is missing; run scripts/setup connectors")
     return path
+
+
+@contextlib.contextmanager
+def relay(port, host="127.0.0.1"):
+    """Forwards connections to a port on loopback. `sent` has the bytes that the clients sent."""
+
+    def copy(source, target, record):
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 16):
+                record.extend(data)
+                target.sendall(data)
+            target.shutdown(socket.SHUT_WR)
+
+    def forward(client, _, server):
+        with socket.create_connection(("127.0.0.1", port)) as upstream:
+            threading.Thread(target=copy, args=(client, upstream, server.sent), daemon=True).start()
+            copy(upstream, client, bytearray())
+
+    with socketserver.ThreadingTCPServer((host, 0), forward) as server:
+        server.sent, server.daemon_threads = bytearray(), True
+        threading.Thread(target=server.serve_forever).start()
+        try:
+            yield server
+        finally:
+            server.shutdown()
 
 
 class Server:

@@ -175,11 +175,36 @@ class MySQLContract(DatabaseContract):
     def query_log(self):
         return self.server.directory / "queries"
 
-    def test_a_server_without_tls_is_used_unless_tls_is_required(self):
-        self.create("encrypted", self.url + "?useSSL=true")
+    def restart_without_tls(self, *options):
         usual = self.server.command
         self.addCleanup(self.server.restart, usual)
-        self.server.restart([word for word in usual if not word.startswith("--ssl")] + [self.no_tls])
+        self.server.restart([word for word in usual if not word.startswith("--ssl")] + [self.no_tls, *options])
+
+    def test_the_password_is_never_sent_in_clear_text(self):
+        relay = self.enterContext(servers.relay(self.server.port))
+        modes = ["disable", "prefer", "require", "verify-ca", "verify-full"]
+        for mode in modes:
+            options = ["--ca-file", self.server.ca] if mode.startswith("verify") else []
+            self.create(mode.replace("-", "_"), f"mysql://localhost:{relay.server_address[1]}?sslmode={mode}", *options)
+        for has_tls in (True, False):
+            if not has_tls:
+                self.restart_without_tls()
+            for mode in modes:
+                with self.subTest(mode, has_tls=has_tls):
+                    # This empties MySQL's cache of logins, so that it asks for the password.
+                    self.server.sql("FLUSH PRIVILEGES")
+                    relay.sent.clear()
+                    if has_tls or mode in ("disable", "prefer"):
+                        self.hops("connector", "test", mode.replace("-", "_"))
+                        self.assertEqual(b"app\0" in relay.sent, mode == "disable" or not has_tls)
+                    else:
+                        self.fails("connector", "test", mode.replace("-", "_"), code=3)
+                        self.assertEqual(relay.sent, b"")
+                    self.assertNotIn(servers.PASSWORD.encode(), relay.sent)
+
+    def test_a_server_without_tls_is_used_unless_tls_is_required(self):
+        self.create("encrypted", self.url + "?useSSL=true")
+        self.restart_without_tls()
         self.hops("connector", "test", "db")
         self.assertRegex(self.fails("connector", "test", "encrypted", code=3), "TLS|SSL")
 
@@ -218,6 +243,15 @@ class MariaDB(MySQLContract, HopsTest):
 
     def series(self, count):
         return f"SELECT seq AS id FROM seq_1_to_{count}"
+
+    def test_a_login_that_asks_for_clear_text_needs_tls(self):
+        self.restart_without_tls("--plugin-load-add=auth_pam_v1", "--pam-use-cleartext-plugin")
+        self.server.sql("CREATE USER pam IDENTIFIED VIA pam")
+        relay = self.enterContext(servers.relay(self.server.port))
+        url = f"mysql://localhost:{relay.server_address[1]}"
+        self.hops("connector", "create", "jdbc", "pam", "--url", url, "--user=pam", "--password-file=password")
+        self.assertIn("needs TLS", self.fails("connector", "test", "pam", code=4))
+        self.assertNotIn(servers.PASSWORD.encode(), relay.sent)
 
 
 class MySQL(MySQLContract, HopsTest):

@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """`hops setup` on three nodes: Python, Valkey, replicas, upgrades, and backups under load."""
 
-import contextlib
 import json
 import shutil
 import socket
-import socketserver
 import subprocess
 import threading
 import urllib.request
@@ -168,28 +166,12 @@ class SetupOnThreeNodes(ClusterTest):
         self.assertIn(f"x: {value}", self.hops("fv", "get", "v", "--entry", "id=1999"))
 
 
-class Relay(socketserver.BaseRequestHandler):
-    def handle(self):
-        def copy(source, target):
-            with contextlib.suppress(OSError):
-                while data := source.recv(1 << 16):
-                    target.sendall(data)
-                target.shutdown(socket.SHUT_WR)
-
-        with socket.create_connection(("127.0.0.1", self.server.target)) as upstream:
-            threading.Thread(target=copy, args=(self.request, upstream), daemon=True).start()
-            copy(upstream, self.request)
-
-
 class ConnectorsOnACluster(ClusterTest):
     def expose(self, server):
         """Returns an address of the dev cluster's own network at which containers reach a server on loopback."""
         with socket.socket(type=socket.SOCK_DGRAM) as probe:
             probe.connect((self.cluster.nodes[0]["address"].split(":")[0], 1))
-            relay = self.enterContext(socketserver.ThreadingTCPServer((probe.getsockname()[0], 0), Relay))
-        relay.target, relay.daemon_threads = server.port, True
-        threading.Thread(target=relay.serve_forever).start()
-        self.addCleanup(relay.shutdown)
+            relay = self.enterContext(servers.relay(server.port, probe.getsockname()[0]))
         return "{}:{}".format(*relay.server_address)
 
     def check(self, connector):

@@ -145,6 +145,9 @@ public final class MySQLConnection: DatabaseConnection {
         func set(_ option: MySQLLibrary.Option, _ value: some BitwiseCopyable) {
             withUnsafePointer(to: value) { _ = library.setOption(handle, option.rawValue, $0) }
         }
+        func setText(_ option: MySQLLibrary.Option, _ text: String) throws {
+            guard library.setOption(handle, option.rawValue, text) == 0 else { throw lastError() }
+        }
         let verifies = address.tls == .verify || address.tls == .verifyCA
         set(.connectTimeout, UInt32(seconds))
         if let silenceSeconds { set(.readTimeout, UInt32(silenceSeconds)) }
@@ -154,19 +157,21 @@ public final class MySQLConnection: DatabaseConnection {
         set(.transport, UInt32(1))
         set(.useTLS, triesTLS)
         set(.verifyCertificate, verifies)
-        _ = library.setOption(handle, MySQLLibrary.Option.characterSet.rawValue, "utf8mb4")
-        if verifies { _ = library.setOption(handle, MySQLLibrary.Option.caFile.rawValue, address.caFile) }
+        try setText(.characterSet, "utf8mb4")
+        if verifies { try setText(.caFile, address.caFile) }
+        // An empty fingerprint makes TLS mandatory before the login. These logins never send clear text.
+        let logins = "mysql_native_password,caching_sha2_password,sha256_password,client_ed25519,parsec"
+        try setText(triesTLS ? .fingerprint : .allowedLogins, triesTLS ? "" : logins)
         let (user, password, port) = (address.user ?? "", address.password ?? "", UInt32(address.port))
         let flags: UInt = 1 << 17  // CLIENT_MULTI_RESULTS, which CALL needs
         let started = ContinuousClock.now
         guard library.connect(handle, address.host, user, password, address.database, port, nil, flags) != nil else {
             let number = library.errorNumber(handle)
-            var capabilities: UInt = 0
-            _ = library.info(handle, 31, &capabilities)  // MARIADB_CONNECTION_SERVER_CAPABILITIES
-            // If the server lacks CLIENT_SSL, libmariadb still logs in as with TLS, which MySQL rejects.
-            if number == 1045, triesTLS, capabilities & 2048 == 0 {
+            // Foreign text: the server has no TLS.
+            if number == 2026, triesTLS, address.tls == .prefer, lastError().message.containsBytes("is required") {
                 return try connect(seconds: seconds, triesTLS: false)
             }
+            if number == 5010 { throw HopsError(.unauthenticated, "MySQL at \(endpoint): this login needs TLS") }
             // Foreign text: error 2002 can also carry a server's reason, such as too many connections.
             if number == 2005 || lastError().message.containsBytes("Can't connect to") {
                 let reason = number == 2005 ? "the host name is unknown" : "it accepts no connection"
@@ -181,9 +186,6 @@ public final class MySQLConnection: DatabaseConnection {
                     ? "MySQL at \(endpoint) did not answer within \(seconds)s"
                     : "the server at \(endpoint) did not answer with the MySQL protocol",
                 hint: "check that this is the port of a running MySQL server")
-        }
-        guard address.tls == .disable || address.tls == .prefer || library.cipher(handle) != nil else {
-            throw HopsError(.unreachable, "MySQL at \(endpoint) does not support TLS")
         }
     }
 

@@ -10,35 +10,31 @@ struct MySQLLibrary: Sendable {
     enum Option: Int32 {
         case connectTimeout = 0, characterSet = 7, localInfile = 8, transport = 9
         case readTimeout = 11, verifyCertificate = 21, caFile = 27, useTLS = 38
+        case fingerprint = 7001, allowedLogins = 7026
     }
 
     static let shared = Result { try MySQLLibrary() }
 
     let create: @convention(c) (Handle?) -> Handle?
     let setOption: @convention(c) (Handle, Int32, UnsafeRawPointer) -> Int32
-    let info: @convention(c) (Handle, Int32, UnsafeMutablePointer<UInt>) -> Int8
     let connect: @convention(c) (Handle, Text, Text, Text, Text?, UInt32, Text?, UInt) -> Handle?
     let close: @convention(c) (Handle) -> Void
-    let socket: @convention(c) (Handle) -> Int32
-    let cipher, version, errorText: @convention(c) (Handle) -> Text?
-    let errorNumber, fieldCount: @convention(c) (Handle) -> UInt32
+    let socket, nextResult: @convention(c) (Handle) -> Int32
+    let cipher, version, errorText, statementErrorText: @convention(c) (Handle) -> Text?
+    let errorNumber, fieldCount, statementErrorNumber, statementFieldCount: @convention(c) (Handle) -> UInt32
     let query, prepare: @convention(c) (Handle, Text, UInt) -> Int32
     let useResult, createStatement: @convention(c) (Handle) -> Handle?
     let field: @convention(c) (Handle, UInt32) -> UnsafeRawPointer?
     let fetchRow: @convention(c) (Handle) -> UnsafePointer<UnsafeRawPointer?>?
     let fetchLengths: @convention(c) (Handle) -> UnsafePointer<Int>?
     let freeResult: @convention(c) (Handle) -> Void
-    let nextResult: @convention(c) (Handle) -> Int32
     let affectedRows: @convention(c) (Handle) -> UInt64
-    let statementErrorNumber, statementFieldCount: @convention(c) (Handle) -> UInt32
-    let statementErrorText: @convention(c) (Handle) -> Text?
     let closeStatement: @convention(c) (Handle) -> Int8
 
     private init() throws {
         let library = try SharedLibrary("libmariadb.so.3", package: "libmariadb3")
         create = try library.function("mysql_init")
         setOption = try library.function("mysql_options")
-        info = try library.function("mariadb_get_info")
         connect = try library.function("mysql_real_connect")
         close = try library.function("mysql_close")
         socket = try library.function("mysql_get_socket")
