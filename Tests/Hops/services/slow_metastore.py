@@ -4,14 +4,16 @@
 from data_servers import Metastore
 from stand_in import ServiceTest
 
-TABLES = """
+TABLES = f"""
 CREATE DATABASE empty;
 CREATE DATABASE shop;
 USE shop;
 CREATE TABLE orders (id bigint COMMENT 'Größe, 東京', price decimal(10,2), items array<struct<sku:string,n:int>>)
     PARTITIONED BY (day date) STORED AS PARQUET;
 CREATE TABLE users (id bigint, name string, country string) USING parquet PARTITIONED BY (country);
-CREATE TABLE clicks (id bigint, url string) USING csv;
+CREATE TABLE clicks (id bigint COMMENT 'Größe', url string, day date) USING csv PARTITIONED BY (day);
+CREATE TABLE events (a array<struct<b:tinyint,c:decimal(10,2)>>, m map<smallint,int>) USING json;
+CREATE TABLE wide ({", ".join(f"c{index} int" for index in range(200))}) USING csv;
 CREATE VIEW prices AS SELECT id, price FROM orders
 """
 
@@ -32,7 +34,8 @@ class MetastoreTest(ServiceTest):
 
     def test_databases_and_tables_are_listed(self):
         self.assertEqual(self.json("metastore", "databases"), ["default", "empty", "shop"])
-        self.assertEqual(self.json("metastore", "tables", "shop"), ["clicks", "orders", "prices", "users"])
+        names = ["clicks", "events", "orders", "prices", "users", "wide"]
+        self.assertEqual(self.json("metastore", "tables", "shop"), names)
         self.assertEqual(self.json("metastore", "tables", "empty"), [])
 
     def test_a_hive_table_has_its_comments_and_partition_columns(self):
@@ -43,10 +46,15 @@ class MetastoreTest(ServiceTest):
     def test_a_view_has_the_columns_of_its_query(self):
         self.assertEqual(self.columns("prices"), [("id", "bigint"), ("price", "decimal(10,2)")])
 
-    def test_tables_in_sparks_formats_have_the_columns_that_hive_sees(self):
+    def test_tables_in_sparks_formats_have_their_real_columns(self):
         self.assertEqual(self.columns("users"), [("id", "bigint"), ("name", "string"), ("country", "string")])
         # For a format that Hive cannot read, Spark stores a placeholder, and keeps the columns in a table property.
-        self.assertEqual(self.columns("clicks"), [("col", "array<string>")])
+        self.assertEqual(self.columns("clicks"), [("id", "bigint"), ("url", "string"), ("day", "date")])
+        self.assertRegex(self.hops("metastore", "describe", "shop", "clicks"), "id +bigint +Größe")
+        nested = [("a", "array<struct<b:tinyint,c:decimal(10,2)>>"), ("m", "map<smallint,int>")]
+        self.assertEqual(self.columns("events"), nested)
+        # This schema is stored in several parts.
+        self.assertEqual(self.columns("wide"), [(f"c{index}", "int") for index in range(200)])
 
     def test_missing_databases_and_tables_are_not_found(self):
         self.assertIn("`absent`", self.fails("metastore", "tables", "absent", code=6))

@@ -24,9 +24,31 @@ public struct Metastore {
 
     /// Includes the partition columns.
     public func columns(of table: String, in database: String) throws -> [Column] {
-        try (call("get_schema", [database, table]).list ?? []).map {
+        let columns = try (call("get_schema", [database, table]).list ?? []).map {
             Column(name: $0["1"]?.text ?? "", type: $0["2"]?.text ?? "", comment: $0["3"]?.text)
         }
+        // Spark's placeholder for a format that Hive cannot read.
+        guard columns.first?.name == "col" else { return columns }
+        let pairs = try call("get_table", [database, table])["9"]?.texts ?? []
+        let keys = ([""] + (0..<1000).map { ".part.\($0)" }).map { "spark.sql.sources.schema\($0)" }
+        let json = keys.compactMap { key in pairs.drop { $0 != key }.dropFirst().first }.joined()
+        return try json.isEmpty ? columns : fields(Value(json: json))
+    }
+
+    private func fields(_ type: Value) -> [Column] {
+        (type["fields"]?.list ?? []).map {
+            Column(name: $0["name"]?.text ?? "", type: sql($0["type"]), comment: $0["metadata"]?["comment"]?.text)
+        }
+    }
+
+    private func sql(_ type: Value?) -> String {
+        guard let type, let kind = type["type"]?.text else {
+            let name = type?.text ?? ""
+            return ["byte": "tinyint", "short": "smallint", "integer": "int", "long": "bigint"][name] ?? name
+        }
+        let inner = ["elementType", "keyType", "valueType", "sqlType"].compactMap { type[$0] }.map(sql)
+        let members = fields(type).map { "\($0.name):\($0.type)" }
+        return "\(kind)<\((inner + members).joined(separator: ","))>"
     }
 
     private func call(_ method: String, _ arguments: [String]) throws -> Value {
