@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Console
+internal import BaseText
 internal import Glibc
 
-/// The rules of a `.dockerignore` file. Pure.
-struct IgnoreRules: Sendable {
+/// The rules of a `.dockerignore` file. Pure. It runs for each file of a context, so it needs an optimized module.
+package struct IgnoreRules: Sendable {
     private let rules: [(parts: [String], isException: Bool)]
 
-    init(_ text: String) {
+    package init(_ text: String) {
         rules = text.trimmingPrefix("\u{FEFF}").split(whereSeparator: \.isNewline).filter { !$0.hasPrefix("#") }
             .compactMap { line in
                 let word: Substring = line.drop(while: \.isWhitespace)
@@ -18,8 +18,8 @@ struct IgnoreRules: Sendable {
     }
 
     /// The last rule that matches decides. A directory also stays if an exception may apply below it.
-    func keeps(_ path: String, isDirectory: Bool) -> Bool {
-        let names: ArraySlice<String> = path.split(separator: "/").map(String.init)[...]
+    package func keeps(_ path: String, isDirectory: Bool) -> Bool {
+        let names: ArraySlice<String> = path.splitBytes(at: "/")[...]
         return rules.last { Self.matches($0.parts[...], names, orBelow: isDirectory && $0.isException) }?.isException
             ?? true
     }
@@ -32,7 +32,7 @@ struct IgnoreRules: Sendable {
                 || matches(parts, names.dropFirst(), orBelow: orBelow)
         }
         // Docker lets `**.go` match in every directory.
-        if part.contains("**"), orBelow || names.count > 1, matches(parts, names.dropFirst(), orBelow: orBelow) {
+        if orBelow || names.count > 1, strstr(part, "**") != nil, matches(parts, names.dropFirst(), orBelow: orBelow) {
             return true
         }
         return fnmatch(part, name, 0) == 0 && matches(parts.dropFirst(), names.dropFirst(), orBelow: orBelow)
