@@ -34,6 +34,13 @@ package final class Laptop: Sendable {
     /// The path as the user knows it.
     package static func shown(_ path: String) -> String { String(path.trimmingPrefix(root)) }
 
+    /// Output with its paths as the user knows them. `replacing` alone would need 0.2 s for each megabyte.
+    package static func withoutRoot(_ bytes: [UInt8]) -> [UInt8] {
+        let mark: [UInt8] = Array(root.utf8)
+        let hasPath: Bool = bytes.indices.contains { bytes[$0] == mark[0] && bytes[$0...].starts(with: mark) }
+        return hasPath ? bytes.replacing(mark, with: [UInt8]()) : bytes
+    }
+
     package func ask<Answer: Decodable>(_ action: String, _ words: [String]) throws(CLIError) -> Answer {
         let connection: Int32 = try open(action, words)
         defer { close(connection) }

@@ -106,8 +106,8 @@ enum LauncherSession {
                 "through the launcher, this command cannot use a file of your computer",
                 hint: "pass - in place of the file and use a pipe or a redirection, or run the command on a node")
         }
-        terminal.write = { node.write($0.replacing(Laptop.root.utf8, with: [])) }
-        terminal.writeError = { node.writeError($0.replacing(Laptop.root.utf8, with: [])) }
+        terminal.write = { node.write(Laptop.withoutRoot($0)) }
+        terminal.writeError = { node.writeError(Laptop.withoutRoot($0)) }
         return terminal
     }
 }
