@@ -36,7 +36,7 @@ import time
 import weakref
 import webbrowser
 from collections.abc import Callable, Iterable
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import IO, Any
 
@@ -267,6 +267,7 @@ def read_tar(stream: IO[bytes], typed: str, is_content: bool) -> None:
     """Unpacks as `docker cp` does: into a directory that exists, or else under the given name."""
     target = Path(typed).resolve()
     base: Path | None = None
+    draft: Path | None = None
 
     def place(name: str, top: Path) -> Path:
         path = Path(os.path.abspath(top.joinpath(*name.split("/")[1:])))
@@ -274,7 +275,7 @@ def read_tar(stream: IO[bytes], typed: str, is_content: bool) -> None:
             raise Failure(f"`{name}` would be written outside `{typed}`")
         return path
 
-    with tarfile.open(fileobj=stream, mode="r|", bufsize=1 << 16) as archive:
+    with tarfile.open(fileobj=stream, mode="r|", bufsize=1 << 16) as archive, ExitStack() as drafts:
         for member in archive:
             if base is None:
                 if typed.endswith(("/", os.sep)) and not member.isdir() and not target.is_dir():
@@ -290,14 +291,16 @@ def read_tar(stream: IO[bytes], typed: str, is_content: bool) -> None:
             elif member.islnk():
                 shutil.copy2(place(member.linkname, base), path, follow_symlinks=False)
             elif content := archive.extractfile(member):
-                # An interrupted copy must not replace a file.
-                with tempfile.TemporaryDirectory(dir=path.parent, prefix=".hivemind-") as folder:
+                # An interrupted copy must not replace a file. Neighbours share a folder for their drafts.
+                if draft is None or draft.parent.parent != path.parent:
+                    drafts.close()
+                    folder = drafts.enter_context(tempfile.TemporaryDirectory(dir=path.parent, prefix=".hivemind-"))
                     draft = Path(folder, "file")
-                    with draft.open("wb") as file:
-                        shutil.copyfileobj(content, file, 1 << 16)
-                    draft.chmod(member.mode & 0o777)
-                    os.utime(draft, (member.mtime, member.mtime))
-                    draft.replace(path)
+                with draft.open("wb") as file:
+                    shutil.copyfileobj(content, file, 1 << 16)
+                draft.chmod(member.mode & 0o777)
+                os.utime(draft, (member.mtime, member.mtime))
+                os.replace(draft, path)
 
 
 class Request:
