@@ -15,6 +15,13 @@ package final class WebCertificates: Sendable {
     private let held = Mutex<[WebPlan.Source: SecretBytes]>([:])
     /// By domain: one that is replaced by something else goes on.
     private let good = Mutex<[String: SecretBytes]>([:])
+    /// By domain: the cluster's own certificates that are already checked. Parsing takes long, and any change needs them all.
+    private let checked = Mutex<[String: Checked]>([:])
+
+    private struct Checked: Sendable {
+        var source: WebPlan.Source
+        var text: SecretBytes
+    }
 
     package init(seal: ClusterSeal) { self.seal = seal }
 
@@ -39,15 +46,24 @@ package final class WebCertificates: Sendable {
                 return nil
             }
         }
+        let before: [String: Checked] = checked.withLock { $0 }
+        var made: [String: Checked] = [:]
         for (domain, source) in plan.certificates.sorted(by: { $0.key < $1.key }) {
             let old = good.withLock { $0[domain] }
             guard let bytes = await content(source, domain, "the certificate for `\(domain)`") else {
                 table.certificates[domain] = old
                 continue
             }
+            if let known = before[domain], known.source == source {
+                made[domain] = known
+                table.certificates[domain] = known.text
+                continue
+            }
             do throws(KeyPair.Fault) {
                 let pair = try KeyPair(String(decoding: bytes.bytes, as: UTF8.self), for: domain)
-                table.certificates[domain] = SecretBytes(Array(pair.text.utf8))
+                let text: SecretBytes = SecretBytes(Array(pair.text.utf8))
+                table.certificates[domain] = text
+                if case .made = source { made[domain] = Checked(source: source, text: text) }
                 // What the cluster has made it makes anew.
                 guard case .secret = source, let fault = pair.fault(at: Date(Clock.now())) else { continue }
                 throw fault
@@ -63,6 +79,7 @@ package final class WebCertificates: Sendable {
         }
         let shown = table.certificates
         good.withLock { $0 = shown }
+        checked.withLock { [made] in $0 = made }
         var files: [WebPlan.Source: PasswordFile] = [:]
         var lists: [WebPlan.Source: SecretBytes] = [:]
         var budgets: [String: Int] = [:]
