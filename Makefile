@@ -65,7 +65,7 @@ fuzz: ## Fuzz each parser for FUZZ_SECONDS=600, which takes hours (PARSERS="yaml
 	@scripts/fuzz $(PARSERS)
 
 bench: ## Measure and write the tables of Benchmarks/README.md (as root; PARTS="..." chooses other benchmarks)
-	@scripts/setup bench $(if $(filter hops%,$(PARTS)),hops-slow)
+	@scripts/setup bench $(if $(filter hops%,$(PARTS)),hops-slow) $(if $(filter everyday,$(PARTS)),hops)
 	@scripts/build tests
 	@PYTHONDONTWRITEBYTECODE=1 Benchmarks/publish $(PARTS)
 

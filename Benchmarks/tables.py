@@ -143,6 +143,14 @@ def without_peers(printed: list[Cells]) -> str:
     return markdown([["Benchmark", "Unit", "n", "Median (range)"], *rows])
 
 
+def tenfold(usual: list[float], large: list[float]) -> Cells:
+    """Milliseconds at two sizes, and their ratio. The elapsed time comes first; CPU times under 5 ms are left out."""
+    return [
+        f"{tidy(str(one))} → {tidy(str(ten))} ({ten / one:.1f} ×)" if one > 0 and (index == 0 or ten >= 5) else ""
+        for index, (one, ten) in enumerate(zip(usual, large, strict=True))
+    ]
+
+
 def growth(printed: list[Cells], wanted: list[Row] = GROWTH) -> str:
     """One column of medians for each size of the cluster."""
     sizes = list(dict.fromkeys(match[1] for row in printed if (match := re.match(r"(\d+ nodes): ", row[0]))))
