@@ -327,6 +327,8 @@ func program(_ name: String, _ folder: String, _ traits: [Trait] = [], uses: Str
         "-static-stdlib", "-lCoreFoundation", "-l_FoundationICU", "-l_FoundationCShims", "-l_FoundationCollections",
         "-lswiftSynchronization", "-Xlinker", "--no-export-dynamic",
     ]
+    // Each container has a log writer. Without shared libraries and relocations, one needs a quarter of the memory.
+    if name == "LogCapture" { runtime = ["-static-executable"] }
     // scripts/build generates these files with scripts/lib/function_order.py.
     if name == "DaemonExecutable", Context.environment["HIVEMIND_CACHED_BUILD"] != nil {
         let order = "\(Context.packageDirectory)/function-order"

@@ -10,10 +10,10 @@ import Testing
 @Suite struct ShimPlanTests {
     private static let shim = ProcessIdentity(pid: 1, startTicks: 1)
 
-    private func member(_ id: String, app: String, namespace: String = "default", hasData: Bool = false)
+    private func member(_ id: String, app: String, namespace: String = "default", data: Set<String> = [])
         -> ShimPlan.Member
     {
-        ShimPlan.Member(id: id, app: ObjectKey(namespace: namespace, name: app), service: "main", hasData: hasData)
+        ShimPlan.Member(id: id, app: ObjectKey(namespace: namespace, name: app), service: "main", data: data)
     }
 
     private func groups(of members: [ShimPlan.Member]) -> [[String]] {
@@ -38,8 +38,8 @@ import Testing
     }
 
     @Test func `a service survives one shim, and the replicas of a database each have their own`() {
-        expectEqual(groups(of: ["a", "b", "c"].map { member($0, app: "web") }), [["a", "c"], ["b"]])
-        expectEqual(groups(of: ["a", "b", "c"].map { member($0, app: "db", hasData: true) }), [["a"], ["b"], ["c"]])
+        expectEqual(groups(of: ["a", "b", "c"].map { member($0, app: "web", data: ["uploads"]) }), [["a", "c"], ["b"]])
+        expectEqual(groups(of: ["a", "b", "c"].map { member($0, app: "db", data: [$0]) }), [["a"], ["b"], ["c"]])
     }
 
     @Test func `no container joins a shim that may be exiting`() {

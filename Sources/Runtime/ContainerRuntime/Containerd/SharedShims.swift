@@ -9,7 +9,8 @@ struct ShimPlan: Sendable {
         var id: String
         var app: ObjectKey
         var service: String
-        var hasData: Bool
+        /// The directories of the node to which it writes.
+        var data: Set<String>
         var isCreated: Bool = false
     }
 
@@ -33,9 +34,11 @@ struct ShimPlan: Sendable {
         let suitable: [Int] = groups.indices.filter { index in
             let members: [Member] = groups[index].members
             let related: [Member] = members.filter { $0.app == member.app }
-            // A service has at least two shims, and the replicas of a database never share one.
-            return members.count < Self.membersMax && members[0].app.namespace == member.app.namespace
-                && !related.contains { $0.hasData && member.hasData || $0.service == member.service && replicas == 1 }
+            // A service has at least two shims.
+            let isSecond: Bool = replicas == 1 && related.contains { $0.service == member.service }
+            // The replicas of a database each have their own data.
+            let mayBeCopy: Bool = !member.data.isEmpty && related.contains { !$0.data.isEmpty && $0.data != member.data }
+            return members.count < Self.membersMax && members[0].app.namespace == member.app.namespace && !isSecond && !mayBeCopy
         }
         if let index = suitable.first(where: { groups[$0].shim != nil }) {
             groups[index].members.append(member)
@@ -89,11 +92,11 @@ final class SharedShims: Sendable {
 
     /// The caller must follow with `created` or `abandon`.
     func join(_ container: ContainerSpec) async throws -> String {
-        let hasData: Bool = container.service.mounts.contains {
-            if case .tmpfs = $0.source { false } else { true }
+        let data: [String] = container.mounts.compactMap {
+            if case .bind(let source) = $0.kind, !$0.readOnly { source } else { nil }
         }
         let member = ShimPlan.Member(
-            id: container.id.raw, app: container.app, service: container.service.name, hasData: hasData)
+            id: container.id.raw, app: container.app, service: container.service.name, data: Set(data))
         let end: ContinuousClock.Instant = .now + .seconds(2)
         while true {
             let name: String? = plan.withLock { plan in

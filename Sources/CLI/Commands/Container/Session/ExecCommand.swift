@@ -57,7 +57,7 @@ package struct ExecCommand: AsyncParsableCommand {
         }
         // A flag that is none of this verb's is taken for its first word.
         guard !target.hasPrefix("-") else {
-            throw CLIError.usage("unknown option `\(target)`", hint: "see `hivemind exec --help`")
+            throw CLIError.usage("unknown option `\(target)`", hint: "see `\(Output.program) exec --help`")
         }
         guard !command.isEmpty else {
             throw CLIError.usage(
