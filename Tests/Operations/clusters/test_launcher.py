@@ -154,6 +154,9 @@ class Launcher(LauncherTest):
             process.kill()
         eventually(lambda: not self.machine.sh("pgrep -x hivemind", code=None), "the end of the client")
 
+    def test_output_that_looks_like_a_path_of_the_laptop_is_not_changed(self):
+        self.assertEqual(self.launch("exec", "box", "--", "echo", "/proc/laptop/a"), "/proc/laptop/a\n")
+
     def test_a_user_with_sudo_needs_no_root_login(self):
         self.addCleanup(self.launch, "context", "rm", "sudo")
         self.launch("context", "create", "sudo", "--ssh", "hmt-admin@edge")
