@@ -192,7 +192,9 @@ struct JoinTrial: Sendable {
     /// A node that cannot be asked says nothing against the cluster addresses, but it proves no private network.
     private func passed(_ attempt: Attempt, _ round: Round, _ ports: [Int]) -> Bool {
         let there: KnockAnswer? = round.knocks[attempt.node.name]
-        if attempt.way != nil, there == nil || there?.fault != nil { return false }
+        // It may have joined a moment ago, and still be restarting.
+        guard let there else { return attempt.way == nil }
+        if attempt.way != nil, there.fault != nil { return false }
         return findings([attempt], round, ports).isEmpty
     }
 
