@@ -34,7 +34,13 @@ class Hivemind:
 
     def start(self, count: int, volume: str, command: list[str]) -> None:
         source, target = volume.split(":")
-        service = {"name": "replica", "image": IMAGE, "replicas": count // self.apps, "command": command, "entrypoint": []}
+        service = {
+            "name": "replica",
+            "image": IMAGE,
+            "replicas": count // self.apps,
+            "command": command,
+            "entrypoint": [],
+        }
         service |= {"mounts": [{"type": "bind", "source": source, "target": target}], "stop_signal": "SIGKILL"}
         for name in ["replica", *(f"replica{number}" for number in range(1, self.apps))]:
             self.node.call("PUT", f"/v1/apps/{name}", {"services": [service]})

@@ -38,7 +38,8 @@ import Testing
     }
 
     @Test func `a service survives one shim, and the replicas of a database each have their own`() {
-        expectEqual(groups(of: ["a", "b", "c"].map { member($0, app: "web", data: ["uploads"]) }), [["a", "c"], ["b"]])
+        expectEqual(
+            groups(of: ["a", "b", "c"].map { member($0, app: "web", data: ["uploads"]) }), [["a", "c"], ["b"]])
         expectEqual(groups(of: ["a", "b", "c"].map { member($0, app: "db", data: [$0]) }), [["a"], ["b"], ["c"]])
     }
 

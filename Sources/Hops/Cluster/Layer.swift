@@ -129,6 +129,7 @@ struct Layer {
         set(String(sum, radix: 8), at: 148)
         guard !records.isEmpty else { return block }
         let length = Int64(records.utf8.count)
-        return header("/pax", type: "x", mode: 0o644, size: length) + Array(records.utf8) + TarMember.padding(length) + block
+        return header("/pax", type: "x", mode: 0o644, size: length) + Array(records.utf8) + TarMember.padding(length)
+            + block
     }
 }

@@ -102,7 +102,8 @@ import Testing
         ])
         book.clusterAddresses = book.records.mapValues { $0.local[0] }
         for (node, local) in [(a, "100.64.0.1"), (b, "100.64.0.2")] {
-            book.record(PrivatePath(node: home, local: address(local), remote: address("100.64.0.3")), from: node, works: true)
+            book.record(
+                PrivatePath(node: home, local: address(local), remote: address("100.64.0.3")), from: node, works: true)
             book.foldPaths(of: node)
         }
         expectEqual(book.paths(from: home).map(\.node), [a, b])

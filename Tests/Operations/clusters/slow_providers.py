@@ -3,11 +3,12 @@
 
 import hashlib
 import json
+import os
 import re
 from unittest import mock
 
 import databases
-from nodes import Node, NodeTest, eventually, image_archive, released, run
+from nodes import CHECKOUT, PROGRAMS, Node, NodeTest, eventually, image_archive, released, run
 from upgrades import upgrade_directly
 
 from clusters.providers import Internet, inside, ip, rows, token
@@ -286,3 +287,10 @@ class Providers(NodeTest):
         eventually(lambda: overlay_peers(first) == {"172.31.0.2", cloud.public}, "the private network")
         eventually(lambda: {container_mtu(first, node) for node in [*nodes, cloud]} == {1400}, "its MTU")
         assert_large_calls(first, [*nodes, cloud])
+
+
+class Growth(NodeTest):
+    def test_the_counts_are_the_same_at_twenty_and_at_a_hundred_nodes(self):
+        env = os.environ | {"BINARIES": str(PROGRAMS), "SIZES": "20 100"}
+        table = run(CHECKOUT / "Benchmarks/run", "node-counts", env=env, timeout=3600).stdout
+        self.assertIn("100 nodes: writes of a join, two networks", table)

@@ -37,8 +37,10 @@ struct ShimPlan: Sendable {
             // A service has at least two shims.
             let isSecond: Bool = replicas == 1 && related.contains { $0.service == member.service }
             // The replicas of a database each have their own data.
-            let mayBeCopy: Bool = !member.data.isEmpty && related.contains { !$0.data.isEmpty && $0.data != member.data }
-            return members.count < Self.membersMax && members[0].app.namespace == member.app.namespace && !isSecond && !mayBeCopy
+            let mayBeCopy: Bool =
+                !member.data.isEmpty && related.contains { !$0.data.isEmpty && $0.data != member.data }
+            return members.count < Self.membersMax && members[0].app.namespace == member.app.namespace && !isSecond
+                && !mayBeCopy
         }
         if let index = suitable.first(where: { groups[$0].shim != nil }) {
             groups[index].members.append(member)
