@@ -98,19 +98,21 @@ extension BlackBox {
                 try await expectEqual(daemon.runningTasks("live").map(\.id), [staying.id])
                 try await daemon.delete("live")
 
-                // Nowhere in clear but in memory and, for the variable, in containerd's record.
+                // Nowhere in clear but in memory and, for the variable, in the records of containerd and crun.
                 let sealed = try await daemon.cli("query", "select * from secret_versions").checked().stdout
                 let shown = try await daemon.cli("service", "info", "web", "-o", "json").checked().stdout
                 for text in [sealed, shown, daemon.log] {
                     #expect(!text.contains("sesame") && !text.contains("barley"), "\(text.suffix(2000))")
                 }
-                let files = try await Shell.run(
-                    ["grep", "-rl", "--exclude-dir=containerd", "--exclude-dir=memory", "barley", daemon.dataDirectory])
+                let allowed = ["containerd", "runc", "memory"].map { "--exclude-dir=\($0)" }
+                let files = try await Shell.run(["grep", "-rl"] + allowed + ["barley", daemon.dataDirectory])
                 #expect(files.stdout.isEmpty, "\(files)")
 
                 try await daemon.delete("web")
-                let left = try await Shell.run(["ls", "-A", "\(daemon.dataDirectory)/memory"]).checked()
-                #expect(left.stdout.isEmpty, "gone with the container: \(left)")
+                for folder in ["memory", "runc/hivemind"] {
+                    let left = try await Shell.run(["ls", "-A", "\(daemon.dataDirectory)/\(folder)"]).checked()
+                    #expect(left.stdout.isEmpty, "gone with the container: \(left)")
+                }
                 try await daemon.cli("secret", "rm", "key", "--yes").checked()
             }
         }
