@@ -123,8 +123,8 @@ import Testing
                 #expect(result.status == 0 && result.out.contains("\nUSAGE: mllm \(name) "), "\(line): \(result)")
                 #expect(!result.out.contains("  hivemind ") && !result.out.contains("`hivemind "), "\(line): \(result)")
             }
-            // It checks its own flags before the parser does.
-            guard name != "notify set" else { continue }
+            // These check their own flags, without the parser.
+            guard !["notify set", "runtime exec"].contains(name) else { continue }
             let wrong = await mllm("\(name) --nonsense", FakeDaemon())
             #expect(wrong.status == 2 && wrong.err.contains("`mllm \(name) --help`"), "\(name): \(wrong)")
         }

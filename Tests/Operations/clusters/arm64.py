@@ -62,7 +62,7 @@ class MixedCluster(NewServers):
         self.configure_ssh([intel, arm])
         packages = [*self.release.glob("hivemind_*_amd64.deb"), *(CHECKOUT / "out").glob("hivemind_*_arm64.deb")]
         self.assertEqual(len(packages), 2, "run `make package ARCH=arm64`")
-        flags = [word for package in packages for word in ("--package", package)]
+        flags = [word for package in packages for word in ("--package", package)] + ["--no-encrypt"]
         self.cli("cluster", "create", f"root@{intel.address}", *flags)
         self.cli("cluster", "set", "--down-after", "120s")
         self.cli("node", "add", f"root@{arm.address}", *flags)

@@ -15,8 +15,7 @@ package final class Laptop: Sendable {
 
     package static let verb: String = "launcher"
     /// The laptop's paths start with this. Nothing can be created there, so no command can mistake a file of the node
-    /// for one of the laptop.
-    /// Output loses this text, so a random number keeps data from containing it.
+    /// for one of the laptop. Output loses this text, so it is random.
     package static let root: String = "/proc/laptop-\(UInt64.random(in: 0 ... .max))"
     private static let connected: Mutex<Laptop?> = Mutex(nil)
     package static var current: Laptop? { connected.withLock { $0 } }
