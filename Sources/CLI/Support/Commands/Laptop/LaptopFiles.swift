@@ -192,7 +192,7 @@ package final class LaptopFiles: Sendable {
     }
 
     private func copy(_ path: String, _ entries: [String: Entry], purpose: String) throws -> String {
-        let key: String = "\(id) \(purpose) \(Laptop.shown(path))"
+        let key: String = "\(id) \(purpose) \(path)".replacing(Laptop.root, with: "")
         let copy: LaptopCopy =
             try memory.withLock { $0.copies[key] } ?? LaptopCopy(of: Laptop.shown(path), key: key, laptop)
         memory.withLock { $0.copies[key] = copy }
