@@ -40,7 +40,7 @@ class Tables(unittest.TestCase):
             [
                 "| Write throughput, 64 clients | 1/s | 5 | 4,000 (3,900–4,100) | etcd: 3,200 (1,904–4,356) | 1.25 "
                 "| ≥ 1.1 ×: met |",
-                "| Daemon's RSS with 50 containers | MB | 1 | 56.2 | | | ≤ 55: **missed** |",
+                "| Daemon's RSS with 50 containers | MB | 1 | 56.2 | | | ≤ 45: **missed** |",
             ],
         )
 
@@ -49,7 +49,7 @@ class Tables(unittest.TestCase):
         self.assertRaises(LookupError, tables.verdict, "≤ 0.8 ×", "12", "-")
 
     def test_each_size_of_a_cluster_gets_a_column(self):
-        rows = figures.cells(tables.growth(PRINTED, tables.GROWTH[:1]))
+        rows = figures.cells(tables.growth(PRINTED, tables.GROWTH[1:2]))
         self.assertEqual([row[2:] for row in rows], [["10 nodes", "100 nodes"], ["2.5", "31"]])
 
 
