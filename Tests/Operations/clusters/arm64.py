@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """An emulated arm64 server joins an x86-64 one, runs a service and builds an image. `make arm64-test` runs it."""
 
+import shlex
 import subprocess
 
 from debian_server import DISKS
@@ -27,7 +28,7 @@ class ArmServer:
         run("cp", "--sparse=always", ARM_DISKS / "runtime.img", disk)
         prepare = f"""mount -o loop {disk} /mnt; cp {DISKS}/key.pub /mnt/root/.ssh/authorized_keys
             sed -i 's|^DHCP=.*|Address={self.address}/24|' /mnt/etc/systemd/network/uplink.network
-            cp /mnt/bin/busybox /mnt/etc/ssh/ssh_host_ed25519_key.pub {node.directory}"""
+            cp /mnt/etc/ssh/ssh_host_ed25519_key.pub {node.directory}"""
         run("unshare", "--mount", "sh", "-ec", prepare)
         links = ["address flush dev eth0", "link add br0 up type bridge", "tuntap add tap0 mode tap"]
         links += ["link set tap0 master br0 up", "link set eth0 master br0", ""]
@@ -69,12 +70,11 @@ class MixedCluster(NewServers):
         platforms = sorted(node["platform"] for node in self.user.json("node", "ls")["items"])
         self.assertEqual(platforms, ["linux/amd64", "linux/arm64"])
 
-        (project := arm.node.directory / "project").mkdir()
-        (project / "Dockerfile").write_text(DOCKERFILE)
-        (arm.node.directory / "busybox").rename(project / "busybox")
+        # A build is for the platform of the node that takes the request.
         self.cli("node", "cordon", "intel")
-        self.cli("build", project, "--tag", "site:1")
-        self.cli("deploy", "site", "--image", "site:1", "--replicas", "3", "--port", "8080:8080", "--memory", "64m")
+        arm.sh(f"mkdir site; cp /bin/busybox site; echo {shlex.quote(DOCKERFILE)} >site/Dockerfile")
+        arm.sh("hivemind build site --tag site:1")
+        arm.sh("hivemind deploy site --image site:1 --replicas 3 --port 8080:8080 --memory 64m")
         self.assertEqual(self.user.get(f"http://{intel.address}:8080"), "aarch64\n")
         self.assertEqual(self.cli("exec", "site", "--", "/bin/sh", "-c", "echo inside"), "inside\n")
         # Unlike the other tests, this server has cgroup v2 and AppArmor.
