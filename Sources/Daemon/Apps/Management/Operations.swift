@@ -216,7 +216,7 @@ package final class Operations: Sendable {
         guard ClusterSize(nodes: count).isLarge, let level = try? await backend.state.read({ try $0.meta().level }),
             level >= .level9
         else { return nil }
-        return (try? await backend.duties().ask(.nodesServing(index), deadline: .seconds(2)).nodes) ?? []
+        return try? await backend.duties().ask(.nodesServing(index), deadline: .seconds(2)).nodes
     }
 
     private func routeStatus(after rollout: RolloutRow) async throws -> ReleaseStatus {
