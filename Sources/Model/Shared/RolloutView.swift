@@ -27,7 +27,7 @@ public struct RolloutView: Hashable, Codable, Sendable {
     public var canary: String?
     /// Set while it waits for a user.
     public var rest: Rest?
-    /// What is still missing.
+    /// The reason for the wait.
     public var waitsFor: Reason?
     /// The previous release's tasks are kept until then, for an instant rollback.
     public var keptUntil: Timestamp?

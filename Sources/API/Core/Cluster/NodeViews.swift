@@ -36,7 +36,7 @@ public struct NodeView: Hashable, Codable, Sendable {
     /// `linux/amd64` or `linux/arm64`; left out until the node has said it.
     public var platform: String?
     public var runtime: RuntimeInfo?
-    /// What blocks its containers' traffic or GPUs.
+    /// The obstacles to its containers' traffic or GPUs.
     public var obstacles: [Reason]?
     /// Those that can be reserved, and those that tasks have and that are gone; left out when there are none.
     public var devices: [DeviceView]?

@@ -133,7 +133,7 @@ public struct IdentityView: Hashable, Codable, Sendable {
 /// `GET /v1/can-i`.
 public struct PermissionView: Hashable, Codable, Sendable {
     public var allowed: Bool
-    /// What the caller lacks.
+    /// Why the caller is denied.
     public var reason: String?
     public var hint: String?
 

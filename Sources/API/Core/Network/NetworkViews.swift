@@ -71,7 +71,7 @@ public struct NetworkDoctorView: Hashable, Codable, Sendable {
         public var node: String
         /// What was tried with real packets; empty on a node without containers.
         public var tried: [String]
-        /// What blocks traffic, with the fix.
+        /// Obstacles to traffic, with their fixes.
         public var findings: [Reason]
 
         public init(node: String, tried: [String], findings: [Reason]) {

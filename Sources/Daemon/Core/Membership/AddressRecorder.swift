@@ -136,7 +136,7 @@ package struct AddressRecorder: NodeLoop {
         return watched
     }
 
-    /// Of two nodes without a path, the one with the lower ID searches, and so does one that has seen the path fail.
+    /// A node searches for paths to nodes with higher IDs, and tests its failed paths again.
     private mutating func dueTests(_ nodes: [NodeRow], _ book: AddressBook, _ own: NodeEndpoint) -> [Test] {
         let now: ContinuousClock.Instant = .now
         let watched: [PrivatePath] = watchedPaths(book, ready: Set(nodes.filter { $0.liveness == .ready }.map(\.id)))

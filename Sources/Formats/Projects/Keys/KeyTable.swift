@@ -34,7 +34,7 @@ enum KeyTable {
         "sysctls", "ulimits", "user", "uts", "working_dir",
     ]
 
-    /// Of a service. What is neither here nor `plain` is looked at value by value, in `ServiceMapping`.
+    /// Service keys with a remark. `ServiceMapping` checks the values of keys in neither list.
     static let service: [String: (verdict: KeyFinding.Verdict, message: String)] = [
         "annotations": (.ignored, "annotations are not used"),
         "attach": (.ignored, "`hivemind up` does not show logs; use `hivemind logs`"),

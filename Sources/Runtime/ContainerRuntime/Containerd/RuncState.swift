@@ -4,7 +4,7 @@ internal import FoundationEssentials
 internal import Glibc
 internal import Programs
 
-/// What runc or crun wrote down of a container: enough to end it when neither containerd nor its shim can.
+/// The state that runc or crun stores for a container. It suffices to stop one without its shim.
 struct RuncState: Hashable, Sendable {
     var id: String
     var process: ProcessIdentity
