@@ -108,7 +108,7 @@ struct NodeParts {
             state: state, core: core, effects: effects, networkRepair: networkRepair,
             identity: identity, members: Members(cluster, peers?.transport),
             membership: node.membership(peers, lone, addresses.endpoint), webPorts: configuration.webPorts,
-            calls: calls, seal: seal, acts: ActRecorder(core: core, state: state, log: log),
+            calls: calls, images: node.images, seal: seal, acts: ActRecorder(core: core, state: state, log: log),
             grants: .withIssuers(), listDirectory: calls.listDirectory, registries: configuration.registries, log: log)
         let standbyReports = StandbyReports()
         let status = NodeStatus(backend, publisher: publisher, webObstacles: webObstacles)

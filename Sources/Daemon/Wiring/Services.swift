@@ -96,7 +96,7 @@ struct Services {
     func assemble(_ body: (Assembly) async throws -> Void) async throws {
         let files = ClusterFiles(dataDirectory: configuration.dataDirectory)
         let calls = NodeCalls(own: identity.id, state: state, files: files, log: log)
-        images.connect(calls)
+        let directory: any Service = images.connect(calls, core, effects.runtime)
         defer {
             // The runtime outlives this node.
             effects.runtime.useLogins { _, _ in nil }
@@ -110,7 +110,7 @@ struct Services {
         try await body(
             Assembly(
                 backend: parts.backend, features: parts.features, network: parts.network,
-                services: all.flatMap(\.services), controllers: controllers))
+                services: all.flatMap(\.services) + [directory], controllers: controllers))
     }
 
     /// Runs them until one ends or the process is told to stop, then stops them in reverse order.

@@ -44,7 +44,7 @@ enum StoredWorkTable {
         ),
         (
             "audit_target container-exit declaration_failure discovery_node event helm_kept image_findings image_scan "
-                + "model_license model_status model_traits node_addresses resize_failures resource_change "
+                + "model_license model_status model_traits node_addresses node_images resize_failures resource_change "
                 + "resource_large_change resource_ownership service_roles volume_origin weights_use",
             report
         ),

@@ -53,10 +53,11 @@ package struct ImageLibrary: Sendable {
     package func importImages(
         archive path: String, name: String?, isBuilt: Bool = false, storedAs: @Sendable (String) throws -> String
     ) async throws -> ItemList<ImageSummary> {
-        ownImages(
-            try await withRuntime {
-                try await $0.importImages(archive: path, name: name, isBuilt: isBuilt, storedAs: storedAs)
-            })
+        let images = try await withRuntime {
+            try await $0.importImages(archive: path, name: name, isBuilt: isBuilt, storedAs: storedAs)
+        }
+        await backend.images.announce(images.map(\.name))
+        return ownImages(images)
     }
 
     /// Those of the digests whose blobs this node has: an archive may leave out such layers.
@@ -71,6 +72,7 @@ package struct ImageLibrary: Sendable {
 
     package func tagImage(_ reference: String, as target: String) async throws -> ImageSummary {
         let image = try await withRuntime(absent: .notFound) { try await $0.tagImage(reference, as: target) }
+        await backend.images.announce([image.name])
         return ownImages([image]).items[0]
     }
 

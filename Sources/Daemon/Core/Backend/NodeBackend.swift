@@ -6,6 +6,7 @@ package import Control
 package import DaemonSupport
 internal import FoundationEssentials
 package import HTTPAPI
+package import Images
 package import Logging
 package import Model
 package import NodeAgent
@@ -33,6 +34,7 @@ package final class NodeBackend: Sendable {
     package let webPorts: WebPorts
     let registries: RegistrySettings
     package let calls: NodeCalls
+    package let images: NodeImages
     package let seal: ClusterSeal
     package let acts: ActRecorder
     package let page = PageSessions()
@@ -59,7 +61,7 @@ package final class NodeBackend: Sendable {
     package init(
         state: StateMachine, core: CoreOwner, effects: Effects, networkRepair: NetworkRepair,
         identity: NodeIdentity, members: Members, membership: NodeMembership,
-        webPorts: WebPorts, calls: NodeCalls, seal: ClusterSeal, acts: ActRecorder,
+        webPorts: WebPorts, calls: NodeCalls, images: NodeImages, seal: ClusterSeal, acts: ActRecorder,
         grants: Grants, listDirectory: @escaping DirectoryListing,
         registries: RegistrySettings = RegistrySettings(), log: Logger
     ) {
@@ -76,6 +78,7 @@ package final class NodeBackend: Sendable {
         self.webPorts = webPorts
         self.registries = registries
         self.calls = calls
+        self.images = images
         self.seal = seal
         self.acts = acts
         self.listDirectory = listDirectory

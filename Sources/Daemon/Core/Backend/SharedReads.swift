@@ -19,7 +19,7 @@ struct SharedReads: Sendable {
         let tenant: String? = RequestContext.current?.caller.namespace
     }
 
-    /// Each lookup of an image asks containerd and every other node.
+    /// Each lookup of an image asks containerd and other nodes.
     let imageCopies = GatheredLookups<Image, ImageSupply.Copy>()
     let storedImages = GatheredLookups<Image, ResolvedImage?>()
     let apps = SharedAnswers<StateQuestion<App>, AppView?>(countMax: 64)

@@ -165,9 +165,9 @@ package struct AddressRecorder: NodeLoop {
         for way in test.ways {
             if test.isInUse {
                 if await tester.works(way, to: test.node) { return way }
-                // One test may fail by chance, and some nodes have no other way to each other.
-                if await tester.works(way, to: test.node) { return way }
+                // Some nodes have no other way to each other, and the first test may have met a restart.
                 guard await tester.works(nil, to: test.node) else { return way }
+                if await tester.works(way, to: test.node) { return way }
                 log.warning(
                     "a private network has failed; using the cluster address of a node", metadata: ["node": name])
             } else if await tester.connects(way, to: test.node), await tester.works(way, to: test.node) {

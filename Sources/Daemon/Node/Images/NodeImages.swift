@@ -4,6 +4,7 @@ package import Logging
 package import Model
 package import Raft
 package import Replication
+package import ServiceLifecycle
 internal import Store
 internal import Synchronization
 
@@ -16,21 +17,33 @@ package final class NodeImages: Sendable {
     /// For a piece of a layer, including the wait for a free slot.
     static let pieceLimit = Duration.seconds(60)
 
-    private let calls = Mutex<NodeCalls?>(nil)
+    private let directory: Mutex<ImageDirectory?> = Mutex(nil)
     private let served = ServedBlobs()
     private let log: Logger
 
     package init(log: Logger) { self.log = log }
 
-    package func connect(_ calls: NodeCalls) { self.calls.withLock { $0 = calls } }
-    package func disconnect() { calls.withLock { $0 = nil } }
+    /// - Returns: the service that keeps this node's entry in the directory.
+    package func connect(_ calls: NodeCalls, _ core: CoreOwner, _ runtime: any Runtime) -> any Service {
+        let made = ImageDirectory(calls: calls, core: core, runtime: runtime)
+        directory.withLock { $0 = made }
+        return made
+    }
+
+    package func disconnect() { directory.withLock { $0 = nil } }
+
+    /// Call it before the caller learns that this node has stored these names.
+    package func announce(_ names: [String]) async { await directory.withLock { $0 }?.add(names) }
 
     /// What the other nodes have under a full reference.
-    package func search(_ reference: String) async -> ImageSurvey {
-        guard let calls = calls.withLock({ $0 }) else { return ImageSurvey() }
+    package func search(_ reference: String, within limit: Duration = answerLimit) async -> ImageSurvey {
+        guard let directory = directory.withLock({ $0 }) else { return ImageSurvey() }
+        // Every pull starts with the search for a digest. Nodes that pull at the same time must find each other.
+        if reference.contains("@") { await directory.add([reference]) }
+        let (calls, holders) = (directory.calls, await directory.holders(of: reference))
         var survey = ImageSurvey()
         do {
-            for (node, answer) in try await calls.askOthers(ImageCall.image(reference), deadline: Self.answerLimit) {
+            for (node, answer) in try await calls.askOthers(ImageCall.image(reference), among: holders, deadline: limit) {
                 switch answer {
                 case .success(let answer):
                     survey.manifest = survey.manifest ?? answer.manifest.map { Array($0) }
@@ -50,7 +63,10 @@ package final class NodeImages: Sendable {
                     survey.silent.append(node.name)
                 }
             }
-        } catch { log.warning("cannot look for an image on other nodes", metadata: ["error": "\(error)"]) }
+        } catch {
+            log.warning("cannot look for an image on other nodes", metadata: ["error": "\(error)"])
+            survey.silent.append(calls.own.raw)
+        }
         // In random order, so that nodes that need the same image at the same time do not all ask the same node first.
         survey.sources.shuffle()
         return survey

@@ -114,8 +114,8 @@ extension Deployer {
         let held: [ImagePlanView] = deploy.command.spec.services.flatMap(\.containers).compactMap { container in
             images[container.image]?.digest.map { ImagePlanView(name: container.storedImage, digest: $0) }
         }
-        for (name, nodes) in try await holders(of: Array(Set(held))) {
-            images[ScopedName(name).name]?.nodes = nodes
+        for (image, nodes) in try await ImageQuestions.answers(to: held, { try await holders(of: $0) }) {
+            images[ScopedName(image.name).name]?.nodes = nodes
         }
         return images
     }

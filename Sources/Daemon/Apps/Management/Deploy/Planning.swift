@@ -94,23 +94,8 @@ extension Deployer {
         }
     }
 
-    /// So many images are asked for at the same time.
-    private static let questionsMax = 8
-
-    /// Names of the nodes that have just these images, whole.
-    func holders(of images: [ImagePlanView]) async throws -> [String: [String]] {
-        var holders: [String: [String]] = [:]
-        for first in stride(from: 0, to: images.count, by: Self.questionsMax) {
-            let some = images[first..<min(images.count, first + Self.questionsMax)]
-            try await withThrowingTaskGroup(of: (String, [String]).self) { group in
-                for image in some { group.addTask { (image.name, try await self.holders(of: image)) } }
-                for try await (name, nodes) in group { holders[name] = nodes }
-            }
-        }
-        return holders
-    }
-
-    private func holders(of image: ImagePlanView) async throws -> [String] {
+    /// The names of the nodes that have all of this image.
+    func holders(of image: ImagePlanView) async throws -> [String] {
         guard let reference = try? ImageReference(image.name).description else { return [] }
         func isWhole(_ held: HeldImage?) -> Bool { held?.digest == image.digest && held?.arrival == nil }
         var names: [String] = []
@@ -120,11 +105,7 @@ extension Deployer {
             throw backend.problem(for: error)
         }
         // A node that does not answer in time is not worth fetching from.
-        for (node, answer) in try await backend.calls.askOthers(
-            ImageCall.image(reference), deadline: NodeImages.answerLimit)
-        {
-            if case .success(let answer) = answer, isWhole(answer.image) { names.append(node.name) }
-        }
+        names += await backend.images.search(reference).sources.filter { isWhole($0.image) }.map(\.name)
         return names.sorted()
     }
 }

@@ -139,11 +139,7 @@ extension ImageChoice {
         }
         // The latest import of any node decides whether a namespace's image is trusted.
         if copies[0]?.importedAt == nil || ScopedName(image).owner != nil {
-            for (_, answer) in try await backend.calls.askOthers(
-                ImageCall.image(image), deadline: NodeImages.answerLimit)
-            {
-                copies.append((try? answer.get())?.image)
-            }
+            copies += await backend.images.search(image).sources.map(\.image)
         }
         let whole = copies.compactMap { $0 }.filter { $0.arrival == nil }
         guard let latest = whole.compactMap(\.importedAt).max() else { return whole.isEmpty ? .absent : .pulled }

@@ -94,16 +94,10 @@ extension ImageChoice {
     /// - Throws: if only nodes that do not answer may have the image.
     private func localCopies(of pin: Pin) async throws -> [HeldImage] {
         let name = "\(try ImageReference(pin.image).name)@\(pin.digest)"
-        var copies = [try await backend.effects.runtime.held(image: name)]
-        var silent: [String] = []
-        for (node, answer) in try await backend.calls.askOthers(ImageCall.image(name), deadline: .seconds(3)) {
-            switch answer {
-            case .success(let answer): copies.append(answer.image)
-            case .failure: silent.append(node.name)
-            }
-        }
-        let found = copies.compactMap(\.self)
-        if found.isEmpty, let node = silent.first {
+        let own = try await backend.effects.runtime.held(image: name)
+        let survey = await backend.images.search(name, within: .seconds(3))
+        let found = [own].compactMap(\.self) + survey.sources.map(\.image)
+        if found.isEmpty, let node = survey.silent.first {
             throw Problem(
                 .busy,
                 "cannot tell whether `\(ScopedName(pin.image).name)` came from a registry: node `\(node)` is not responding",
