@@ -109,7 +109,8 @@ extension Applier {
             return try switchBack(app, to: change.release)
         }
         let present = try serviceRows(key).filter { !$0.removed }
-        let services = try withFiles(of: key, in: release.services, present: present.map(\.spec)).map { service in
+        var services: [ServiceSpec] = try withFiles(of: key, in: release.services, present: present.map(\.spec)).map {
+            service in
             var spec = try newerDatabase(than: service, in: release, of: key)?.spec ?? service
             // Without a list, the service would keep its present routes.
             spec.routes = spec.routes ?? []
@@ -120,6 +121,7 @@ extension Applier {
             }
             return spec
         }
+        _ = try StateView(db: db).keepAccess(in: &services, of: key)
         let deadline = try currentRollout(key)?.progressDeadlineMilliseconds
         var deploy = PutApp(spec: AppSpec(key: key, services: services))
         deploy.progressDeadlineMilliseconds = deadline ?? deploy.progressDeadlineMilliseconds

@@ -166,7 +166,9 @@ extension Applier {
         for service in current where !wanted.contains(where: { $0.name == service.name }) {
             try markRemoved(key, service.name)
         }
-        let (specs, lost) = try publishPorts(key, wanted.map(\.spec), before: current)
+        var restored: [ServiceSpec] = wanted.map(\.spec)
+        notes += try StateView(db: db).keepAccess(in: &restored, of: key)
+        let (specs, lost) = try publishPorts(key, restored, before: current)
         notes += lost.map {
             "port \($0.hostPort ?? 0)/\($0.protocol.rawValue) now belongs to another app and is "
                 + "no longer published"

@@ -113,7 +113,7 @@ extension Applier {
 }
 
 extension ServiceSpec {
-    fileprivate mutating func setRoutes(_ all: [DeclaredRoute]) {
+    mutating func setRoutes(_ all: [DeclaredRoute]) {
         routes = all.isEmpty ? nil : all.sorted { $0.address < $1.address }
     }
 }

@@ -1,7 +1,45 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
 internal import GRDB
-internal import Model
+public import Model
+
+extension StateView {
+    /// Adds the logins and address lists that are in force to the routes of a rollback that lack them.
+    /// - Returns: a warning for each such route.
+    public func keepAccess(in specs: inout [ServiceSpec], of key: ObjectKey) throws -> [String] {
+        guard try StateMachine.level(db) >= .level9 else { return [] }
+        let present: [DeclaredRoute] = try services(of: key).flatMap { $0.spec.routes ?? [] }
+        var notes: [String] = []
+        for row in try webRoutes(to: key) where row.app == key {
+            let (address, now): (String, WebRouteSpec) = (row.address.description, row.spec)
+            let old: DeclaredRoute? = present.first { $0.address == address }
+            // The same route, or the nearest one above it, which would get its requests.
+            let takers: [DeclaredRoute] = specs.flatMap { $0.routes ?? [] }.filter {
+                "\(address)/".hasPrefix("\($0.address)/") || address.hasPrefix("\($0.address)#")
+            }
+            guard let taker = takers.max(by: { $0.address < $1.address }),
+                try taker.address == address || (now.hasLogin || now.allow != nil) && routeOwners(row.address) == [key],
+                let index = specs.firstIndex(where: { $0.routes?.contains(taker) == true })
+            else { continue }
+            var route: DeclaredRoute = taker
+            if !route.spec.hasLogin {
+                (route.spec.users, route.keepsUsers) = (now.users, old?.keepsUsers)
+                (route.spec.forwardAuth, route.keepsForwardAuth) = (now.forwardAuth, old?.keepsForwardAuth)
+                route.spec.forwardAuthHeaders = now.forwardAuthHeaders
+            }
+            if route.spec.allow == nil { (route.spec.allow, route.keepsAllow) = (now.allow, old?.keepsAllow) }
+            if route.spec.public == true { route.spec.public = now.public }
+            guard route.spec != taker.spec else { continue }
+            route.address = address
+            let others: [DeclaredRoute] = (specs[index].routes ?? []).filter { $0.address != address }
+            specs[index].setRoutes(others + [route])
+            notes.append(
+                "\(address) keeps its login or address list; to remove it, run "
+                    + "`hivemind route create \(address) --reset --app \(key.argument)`")
+        }
+        return notes
+    }
+}
 
 // Maintains `WebRouteRow.keptAccess`. From feature level 9 on.
 extension Applier {

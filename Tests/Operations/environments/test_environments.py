@@ -87,12 +87,33 @@ class Environments(NodeTest):
         releases = self.one.api("GET", f"/v1/apps/{self.app}/releases?namespace=production")["items"]
         self.assertEqual(len(releases), 1)
 
-    def test_a_rollback_warns_that_a_path_loses_its_login(self):
+    def test_a_rollback_keeps_the_login_of_a_path(self):
         self.up("staging")
         admin = f"{self.app}/admin, forward_auth: 'http://web/', port: 80}}, {{domain: {self.app}"
         self.write("compose.yaml", COMPOSE % admin)
         self.up("staging")
-        self.assertRegex(self.one.cli("rollback", self.app, "--namespace", "staging").stderr, r"login of \S+/admin")
+        self.assertEqual(self.roll_back(), {"/admin": "http://web/", "": None})
+
+    def test_a_rollback_keeps_the_login_of_a_domain_until_it_is_removed(self):
+        self.up("staging")
+        self.write("compose.yaml", COMPOSE % f"{self.app}, forward_auth: 'http://web/'")
+        self.write(".env", "TAG=2\n")
+        self.up("staging")
+        self.assertEqual(self.roll_back(), {"": "http://web/"})
+        self.assertEqual(self.service("staging")["spec"]["image"], "web:1")
+        self.write("compose.yaml", COMPOSE % self.app)
+        self.up("staging")
+        self.assertEqual(self.logins(), {"": None})
+
+    def roll_back(self):
+        said = self.one.cli("rollback", self.app, "--namespace", "staging").stderr
+        self.assertRegex(said, r"keeps its login or address list; .* --reset")
+        self.assertNotIn("loses the login", said)
+        return self.logins()
+
+    def logins(self):
+        routes = self.one.api("GET", "/v1/routes?consistency=linearizable")["items"]
+        return {(r.get("path") or "").rstrip("/"): r.get("forward_auth") for r in routes if r["app"] == self.app}
 
     def test_a_git_source_deploys_an_environment_and_names_what_previews_lack(self):
         repository = self.keep(Repository())

@@ -98,11 +98,14 @@ package struct Releases: Sendable {
         try RollbackChoice.refuseUnprepared(target, among: releases, tasks: tasks, of: key)
         try await PortConflicts(backend).refuseTakenPorts(of: target.services)
         try await PortConflicts(backend).refuseWebPorts(of: spec)
-        let present: [ServiceSpec] = try await backend.state.read {
-            try $0.services(of: key).filter { !$0.removed }.map(\.spec)
+        let (present, restored, kept) = try await backend.state.read {
+            (view: StateView) -> ([ServiceSpec], [ServiceSpec], [Reason]) in
+            var specs: [ServiceSpec] = spec.services
+            let kept: [Reason] = try view.keepAccess(in: &specs, of: key).map { Reason(.rolledBack, $0) }
+            return (try view.services(of: key).filter { !$0.removed }.map(\.spec), specs, kept)
         }
         // A rollback keeps the number of replicas.
-        let losses: [DeployLoss] = try await Deployer(backend).losses(of: key, from: present, to: target.services)
+        let losses: [DeployLoss] = try await Deployer(backend).losses(of: key, from: present, to: restored)
             .filter { $0.kind != .replicas }
         // Clients print these warnings before the changes of a dry run.
         for loss in losses where loss.isGrave && DryRun.current != nil { RequestContext.current?.warn(loss.message) }
@@ -115,12 +118,12 @@ package struct Releases: Sendable {
         } catch var ended as DryRun.Ended {
             let (changes, warnings) = try await preview(change, to: target, among: releases, of: key)
             ended.rollback = DryRun.RollbackPreview(
-                release: target.number, losses: losses, changes: changes, warnings: warnings)
+                release: target.number, losses: losses, changes: changes, warnings: kept + warnings)
             throw ended
         }
         result.value.losses = losses
         let gaps: [Reason] = try await backend.state.read {
-            try RollbackGaps.all(target, among: releases, of: key, in: $0)
+            try kept + RollbackGaps.all(target, among: releases, of: key, in: $0)
         }
         if !gaps.isEmpty { result.value.warnings = (result.value.warnings ?? []) + gaps }
         return result
