@@ -301,6 +301,18 @@ class Declarations(NodeTest):
         self.assertNotRegex(busy.up("--dry-run").stdout, r"scales down|web +replicas")
         self.assertNotRegex(busy.up("--dry-run", *no_exec, code=5).stdout, r"scales down|web +replicas")
 
+    def test_a_namespace_token_counts_only_its_own_apps_and_tasks(self):
+        other = Project(self.one, "other", restart="always")
+        other.up()
+        self.addCleanup(other.cli, "down")
+        made = self.one.json("auth", "token", "create", "--role", "viewer", "--namespace", "empty")
+        server = f"https://127.0.0.1:{self.one.api_port}"
+        team = ["--server", server, "--token", made["token"], "--ca-digest", made["authority_digest"]]
+        self.assertGreater(self.one.json("status")["tasks_running"], 0)
+        status, [node] = self.one.json("status", *team), self.one.json("node", "ls", *team)["items"]
+        self.assertEqual((status["apps"], status["tasks_running"], node["allocated"]["tasks"]), (0, 0, 0))
+        self.assertEqual((status["runtime"]["address"], node["runtime"]["address"]), ("", ""))
+
     def test_a_rejected_declaration_deploys_nothing(self):
         def token(*flags):
             made = self.one.json("auth", "token", "create", "--role", "operator", *flags)

@@ -34,21 +34,28 @@ package struct NodeStatus: Sendable {
 
     /// - Parameter namespace: the only one that the caller may read; nil for all.
     package func status(visibleIn namespace: String?) async throws -> StatusView {
-        let info = await backend.effects.runtime.info()
+        let info = await Nodes(backend).runtime(visibleIn: namespace)
         let status = backend.core.status
-        let counts = try await sharedCounts.answer(to: try await StateQuestion("counts", backend)) {
+        let counts = try await sharedCounts.answer(to: try await StateQuestion(namespace ?? "", backend)) {
             try await backend.state.read { state -> Counts in
                 let silent = NodeRow.silent(try state.nodes())
+                let jobs: Int = try state.jobKeys(namespace: namespace).count { try state.app($0) != nil }
+                let tasks: Int =
+                    if namespace == nil {
+                        try state.taskTotals().filter { silent[$0.node] == nil }.map(\.ready).reduce(0, +)
+                    } else {
+                        try state.tasks(namespace: namespace).count { $0.status.ready && silent[$0.node] == nil }
+                    }
                 return Counts(
-                    apps: try state.apps().count - (try state.jobKeys().count { try state.app($0) != nil }),
-                    tasks: try state.taskTotals().filter { silent[$0.node] == nil }.map(\.ready).reduce(0, +),
+                    apps: try state.apps(namespace: namespace).count - jobs, tasks: tasks,
                     index: try state.meta().appliedIndex)
             }
         }
 
         var conditions = info.conditions
         if !info.isReady {
-            conditions.insert("the container runtime at \(info.address) is not responding", at: 0)
+            let place: String = namespace == nil ? " at \(info.address)" : ""
+            conditions.insert("the container runtime\(place) is not responding", at: 0)
         }
         let faults = try await trafficFaults(visibleIn: namespace)
         conditions += faults.ports.map(\.message)

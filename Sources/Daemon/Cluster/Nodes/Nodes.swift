@@ -16,8 +16,15 @@ package struct Nodes: Sendable {
 
     package init(_ backend: NodeBackend) { self.backend = backend }
 
-    package func nodes() async throws -> ItemList<NodeView> {
-        let info = await backend.effects.runtime.info()
+    /// A namespace token gets no details of the host.
+    func runtime(visibleIn namespace: String?) async -> RuntimeInfo {
+        var info: RuntimeInfo = await backend.effects.runtime.info()
+        if namespace != nil { (info.address, info.conditions) = ("", []) }
+        return info
+    }
+
+    package func nodes(visibleIn namespace: String? = nil) async throws -> ItemList<NodeView> {
+        let info = await runtime(visibleIn: namespace)
         let own = backend.identity.id
         let leader = ClusterInfo(backend).leaderName(backend.core.status)
         return try await backend.list { state in
@@ -27,6 +34,7 @@ package struct Nodes: Sendable {
             let (rows, book) = (try state.nodes(), try state.addressBook())
             return try rows.map { node in
                 let mine: [TaskRow] = try state.livingTasks(node: node.id)
+                    .filter { namespace == nil || $0.app.namespace == namespace }
                 var view = NodeView(
                     id: node.id, name: node.name, address: node.address, state: node.state, role: node.role.rawValue,
                     leader: node.name == leader, subnet: node.subnet, labels: node.labels,
@@ -73,8 +81,9 @@ package struct Nodes: Sendable {
         return [first] + usual.filter { $0 != first }
     }
 
-    package func node(_ nameOrID: String) async throws -> NodeView {
-        guard var node = try await nodes().items.first(where: { $0.name == nameOrID || $0.id.raw == nameOrID }) else {
+    package func node(_ nameOrID: String, visibleIn namespace: String? = nil) async throws -> NodeView {
+        let all: [NodeView] = try await nodes(visibleIn: namespace).items
+        guard var node = all.first(where: { $0.name == nameOrID || $0.id.raw == nameOrID }) else {
             throw Problem(.notFound, "no node `\(nameOrID)`", hint: "run `hivemind node ls` to list the nodes")
         }
         let id = node.id

@@ -13,8 +13,8 @@ package enum NodeRoutes {
     package static func routes(_ backend: NodeBackend, status: NodeStatus, why: Why) -> [Route] {
         let nodes = Nodes(backend)
         return [
-            .list(NodeAPI.list) { _ in try await nodes.nodes() },
-            .get(NodeAPI.get) { try await nodes.node($0.names["id"] ?? "") },
+            .list(NodeAPI.list) { try await nodes.nodes(visibleIn: $0.caller.namespace) },
+            .get(NodeAPI.get) { try await nodes.node($0.names["id"] ?? "", visibleIn: $0.caller.namespace) },
             .perform(NodeAPI.patch, dryRun: .supported) { request in
                 let patch = try request.json(for: NodeAPI.patch)
                 // Choosing who votes takes more rights than moving tasks.
