@@ -16,7 +16,7 @@ package struct Incidents: Sendable {
     /// Each alert costs reads of its app, so further ones stay on their own.
     private static let examinedMax: Int = 300
     private static let sentConsequencesMax: Int = 50
-    /// These describe the present, so it does not matter when they began.
+    /// These describe the present, so they may begin long before any cause but a node's failure.
     private static let timeless: Set<AlertRule> = [.quorumAtRisk, .volumeLost, .appShort, .databaseDegraded]
 
     private var rows: [AlertRow] = []
@@ -54,6 +54,10 @@ package struct Incidents: Sendable {
         causes = causes.mapValues(root)
         for row in open {
             guard let cause: String = causes[row.alert.id] else { continue }
+            if let first: AlertRow = known[cause], first.alert.kind == "node", !Self.follows(row, first) {
+                causes[row.alert.id] = nil
+                continue
+            }
             let objects: [Finding.Object] = try suspects.downServices(behind: row.alert) + [row.alert.object]
             let fresh = objects.filter { $0 != .cluster && $0 != known[cause]?.alert.object }
             affected[cause, default: []] += fresh
@@ -105,7 +109,7 @@ package struct Incidents: Sendable {
     private func root(of id: String) -> String { causes[id].map(root) ?? id }
 
     private static func follows(_ row: AlertRow, _ cause: AlertRow) -> Bool {
-        AlertRule(rawValue: row.alert.rule).map(timeless.contains) == true
+        cause.alert.kind != "node" && AlertRule(rawValue: row.alert.rule).map(timeless.contains) == true
             || cause.since - row.since <= leadMilliseconds
     }
 }

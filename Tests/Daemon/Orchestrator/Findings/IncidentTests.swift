@@ -31,6 +31,24 @@ import Testing
         expectEqual(rows.filter { groups.holdsBack($0, now: ground.now) }.map(\.alert.id), ["app_short/default/a"])
     }
 
+    @Test func `a node that fails later is not the cause of an old alert`() throws {
+        var ground = try Ground(nodes: 1)
+        try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
+        for name in ["old", "new"] {
+            var service = ServiceSpec(name: name, image: "web:1")
+            try ground.deploy(ObjectKey(name: name), [service])
+            _ = try ground.settle(ObjectKey(name: name))
+            service.replicas = 3
+            try ground.deploy(ObjectKey(name: name), [service])
+        }
+        try ground.apply(.changeAlerts(ChangeAlerts(present: [alert("app_short", "old")])))
+        ground.now = ground.now + 600_000
+        let down = Alert(rule: "node_down", kind: "node", namespace: "", name: "node-1", message: "down")
+        try ground.apply(.changeAlerts(ChangeAlerts(present: [down, alert("app_short", "new")])))
+        let caused: [String] = try incidents(ground).groups.views.filter { $0.causedBy != nil }.map(\.id)
+        expectEqual(caused, ["app_short/default/new"])
+    }
+
     @Test func `the errors of a proxy follow from the lost volume of its app`() {
         let key = ObjectKey(name: "shop")
         let node = Finding("node_down", .node("b"), "down")
