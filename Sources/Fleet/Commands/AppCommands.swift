@@ -9,7 +9,7 @@ internal import Model
 
 struct AppOptions: ParsableArguments {
     @Argument(help: ArgumentHelp("Name of the app.", valueName: "app")) var name: String
-    @Option(help: ArgumentHelp("Namespace of the app.", valueName: "ns")) var namespace = "default"
+    @Option("Namespace of the app.", valueName: "ns") var namespace = "default"
 }
 
 struct Deploy: AsyncParsableCommand {
@@ -30,9 +30,9 @@ struct Deploy: AsyncParsableCommand {
     @Option(help: "Image to run.") var image: String?
     @Option(name: [.short, .long], help: ArgumentHelp("Compose file, or the folder of a project.", valueName: "path"))
     var file: String?
-    @Option(help: ArgumentHelp("With --file, enable a profile; repeatable.", valueName: "name"))
+    @Option("With --file, enable a profile; repeatable.", valueName: "name")
     var profile: [String] = []
-    @Option(help: ArgumentHelp("Number of replicas on each cluster (default: unchanged, or 1).", valueName: "n"))
+    @Option("Number of replicas on each cluster (default: unchanged, or 1).", valueName: "n")
     var replicas: Int?
     @Option(
         name: [.short, .long],
@@ -43,8 +43,8 @@ struct Deploy: AsyncParsableCommand {
         help: ArgumentHelp(
             "Set an environment variable, or with --file a value for ${NAME}; repeatable.", valueName: "name=value"))
     var env: [String] = []
-    @Option(help: ArgumentHelp("CPU limit, such as 0.5 or 250m.", valueName: "cores")) var cpu: String?
-    @Option(help: ArgumentHelp("Memory limit, such as 256m or 1Gi.", valueName: "size")) var memory: String?
+    @Option("CPU limit, such as 0.5 or 250m.", valueName: "cores") var cpu: String?
+    @Option("Memory limit, such as 256m or 1Gi.", valueName: "size") var memory: String?
     @Flag(help: "With --image, also remove the app's other settings, mounts and services.")
     var replace = false
     @OptionGroup(title: "Rollout") var rollout: RolloutOptions
@@ -109,7 +109,7 @@ struct Rollback: AsyncParsableCommand {
             """)
 
     @OptionGroup var app: AppOptions
-    @Option(help: ArgumentHelp("Number of the release to restore.", valueName: "release")) var to: Int?
+    @Option("Number of the release to restore.", valueName: "release") var to: Int?
     @OptionGroup(title: "Rollout") var rollout: RolloutOptions
     @OptionGroup(title: "Hub") var hub: HubOptions
 

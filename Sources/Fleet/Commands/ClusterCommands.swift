@@ -96,7 +96,7 @@ struct ListTasks: AsyncParsableCommand {
     }
 
     @OptionGroup var selection: Selection
-    @Option(help: ArgumentHelp("List only this namespace.", valueName: "ns")) var namespace: String?
+    @Option("List only this namespace.", valueName: "ns") var namespace: String?
     @OptionGroup(title: "Hub") var hub: HubOptions
 
     func run() async throws {

@@ -10,12 +10,12 @@ internal import Synchronization
 
 /// The options of every command that calls the hub.
 struct HubOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("URL of the hub (HIVEMIND_FLEET_URL).", valueName: "url"))
+    @Option("URL of the hub (HIVEMIND_FLEET_URL).", valueName: "url")
     var hub: String?
-    @Option(help: ArgumentHelp("Use the hub that runs in this directory (HIVEMIND_FLEET_DATA_DIR).", valueName: "dir"))
+    @Option("Use the hub that runs in this directory (HIVEMIND_FLEET_DATA_DIR).", valueName: "dir")
     var dataDir: String?
     @OptionGroup var token: AdminTokenOption
-    @Option(help: ArgumentHelp("CA certificate to trust for the hub (HIVEMIND_FLEET_CA).", valueName: "file"))
+    @Option("CA certificate to trust for the hub (HIVEMIND_FLEET_CA).", valueName: "file")
     var caFile: String?
     /// The earlier name of --ca-file.
     @Option(help: .private) var ca: String?
@@ -74,7 +74,7 @@ struct HubOptions: ParsableArguments {
 struct AdminTokenOption: ParsableArguments {
     static let variable = "HIVEMIND_FLEET_ADMIN_TOKEN"
 
-    @Option(help: ArgumentHelp("File with the admin token (or the token itself in \(variable)).", valueName: "file"))
+    @Option("File with the admin token (or the token itself in \(variable)).", valueName: "file")
     var adminTokenFile: String?
 
     func given() throws -> String? {

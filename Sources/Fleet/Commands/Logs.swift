@@ -20,9 +20,9 @@ struct Logs: AsyncParsableCommand {
 
     @OptionGroup var app: AppOptions
     @OptionGroup var selection: Selection
-    @Option(help: ArgumentHelp("Print only this service of the app.", valueName: "name")) var service: String?
-    @Option(help: ArgumentHelp("Number of lines.", valueName: "n")) var tail = 100
-    @Option(help: ArgumentHelp("Time that each cluster has to respond.", valueName: "duration")) var timeout = "30s"
+    @Option("Print only this service of the app.", valueName: "name") var service: String?
+    @Option("Number of lines.", valueName: "n") var tail = 100
+    @Option("Time that each cluster has to respond.", valueName: "duration") var timeout = "30s"
     @OptionGroup(title: "Hub") var hub: HubOptions
 
     func run() async throws {

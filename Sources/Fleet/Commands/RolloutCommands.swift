@@ -9,9 +9,9 @@ internal import Model
 /// The options of the commands that start a rollout.
 struct RolloutOptions: ParsableArguments {
     @OptionGroup var selection: Selection
-    @Option(help: ArgumentHelp("Number of clusters in a stage.", valueName: "n")) var parallel = 1
-    @Option(help: ArgumentHelp("Pause between two stages.", valueName: "duration")) var delay = "0s"
-    @Option(help: ArgumentHelp("Time that each cluster has to report its result.", valueName: "duration"))
+    @Option("Number of clusters in a stage.", valueName: "n") var parallel = 1
+    @Option("Pause between two stages.", valueName: "duration") var delay = "0s"
+    @Option("Time that each cluster has to report its result.", valueName: "duration")
     var timeout = "10m"
     @Flag(help: "Return when the rollout has started.") var noWait = false
     @Flag(help: "Print the stages, and for a deploy each cluster's plan, and change nothing.") var dryRun = false

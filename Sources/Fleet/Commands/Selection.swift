@@ -7,7 +7,7 @@ internal import Model
 
 /// The options that choose clusters.
 struct Selection: ParsableArguments {
-    @Option(help: ArgumentHelp("Name or id of a cluster; repeatable.", valueName: "name"))
+    @Option("Name or id of a cluster; repeatable.", valueName: "name")
     var cluster: [String] = []
     @Option(
         name: [.short, .long],

@@ -17,12 +17,12 @@ struct Serve: AsyncParsableCommand {
               hivemind-fleet serve --data-dir /var/lib/hivemind-fleet --listen 127.0.0.1:4490
             """)
 
-    @Option(help: ArgumentHelp("Directory for the hub's database (HIVEMIND_FLEET_DATA_DIR).", valueName: "dir"))
+    @Option("Directory for the hub's database (HIVEMIND_FLEET_DATA_DIR).", valueName: "dir")
     var dataDir: String?
-    @Option(help: ArgumentHelp("Address to listen on; port 0 picks a free port.", valueName: "host:port"))
+    @Option("Address to listen on; port 0 picks a free port.", valueName: "host:port")
     var listen = "127.0.0.1:4490"
     @OptionGroup var token: AdminTokenOption
-    @Option(help: ArgumentHelp("A cluster is disconnected after three times this long.", valueName: "duration"))
+    @Option("A cluster is disconnected after three times this long.", valueName: "duration")
     var heartbeatInterval = "\(FleetLimits.heartbeatSeconds)s"
 
     func run() async throws {

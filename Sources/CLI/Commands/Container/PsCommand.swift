@@ -21,12 +21,9 @@ package struct PsCommand: WatchableVerb {
         completion: .custom(completeTargets))
     var targets: [String] = []
     @Option(name: .customLong("name"), help: .hidden) package var name: String?
-    @Flag(name: [.customShort("a"), .long], help: "Also show stopped and failed tasks.")
+    @Flag("Also show stopped and failed tasks.", short: "a")
     var all = false
-    @Option(
-        name: [.customShort("f"), .long],
-        help: ArgumentHelp(
-            "Filter by name, status, node, image, id or health; repeatable.", valueName: "key=value"))
+    @Option("Filter by name, status, node, image, id or health; repeatable.", valueName: "key=value", short: "f")
     package var filter: [String] = []
     @Flag(help: .hidden) var noTrunc = false
     /// Of `docker compose ps`: names of services, and nothing else.

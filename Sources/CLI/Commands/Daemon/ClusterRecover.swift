@@ -30,10 +30,8 @@ package struct ClusterRecover: DaemonVerb {
     @Flag(name: .yes, help: .skipPrompt)
     package var yes = false
     @Option(
-        help: ArgumentHelp(
-            "File with the recovery code, or - for standard input. Needed if this node does not have the cluster's "
-                + "key.",
-            valueName: "file"), completion: .file())
+        "File with the recovery code, or - for standard input. Needed if this node does not have the cluster's "
+            + "key.", valueName: "file", completion: .file())
     package var recoveryCodeFile: String?
     @Flag(help: "Read the recovery code from standard input.")
     package var recoveryCodeStdin: Bool = false

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import ArgumentParser
+internal import Console
 
 package struct DaemonCommand: DaemonVerb {
     package static let configuration = CommandConfiguration(
@@ -18,102 +19,69 @@ package struct DaemonCommand: DaemonVerb {
         subcommands: [DaemonConfigCommand.self])
 
     @Option(
-        help: ArgumentHelp("Directory for state, volumes and logs (default: /var/lib/hivemind).", valueName: "dir"),
-        completion: .directory)
+        "Directory for state, volumes and logs (default: /var/lib/hivemind).", valueName: "dir", completion: .directory)
     package var dataDir: String?
-    @Option(help: ArgumentHelp("Path of the API socket (default: /run/hivemind/hivemind.sock).", valueName: "path"))
+    @Option("Path of the API socket (default: /run/hivemind/hivemind.sock).", valueName: "path")
     package var socket: String?
-    @Option(
-        help: ArgumentHelp("Also serve Docker's API on this socket, for DOCKER_HOST=unix://PATH.", valueName: "path"))
+    @Option("Also serve Docker's API on this socket, for DOCKER_HOST=unix://PATH.", valueName: "path")
     package var dockerSocket: String?
     @Option(
-        help: ArgumentHelp(
-            "Also serve the API on this address, with TLS and token authentication (default port: 4483; in a cluster, "
-                + "the default is the node's address).",
-            valueName: "address[:port]"))
+        "Also serve the API on this address, with TLS and token authentication (default port: 4483; in a cluster, "
+            + "the default is the node's address).", valueName: "address[:port]")
     package var listen: String?
     @Option(
-        help: ArgumentHelp(
-            "IPv4 address at which other nodes reach this machine. A new value changes the node's address (default: "
-                + "keep the address).",
-            valueName: "address"))
+        "IPv4 address at which other nodes reach this machine. A new value changes the node's address (default: "
+            + "keep the address).", valueName: "address")
     package var advertise: String?
-    @Option(
-        help: ArgumentHelp(
-            "Socket of an existing containerd (default: start a private containerd).", valueName: "address"))
+    @Option("Socket of an existing containerd (default: start a private containerd).", valueName: "address")
     package var containerd: String?
-    @Option(help: ArgumentHelp("Container runtime: containerd or simulated (default: containerd).", valueName: "kind"))
+    @Option("Container runtime: containerd or simulated (default: containerd).", valueName: "kind")
     package var runtime: String?
-    @Option(
-        help: ArgumentHelp("JSON file with the cluster's members and this node's certificate.", valueName: "file"))
+    @Option("JSON file with the cluster's members and this node's certificate.", valueName: "file")
     package var peers: String?
-    @Option(help: ArgumentHelp("Node name (default: the host name).", valueName: "name"))
+    @Option("Node name (default: the host name).", valueName: "name")
     package var nodeName: String?
-    @Option(
-        help: ArgumentHelp(
-            "Log level: trace, debug, info, notice, warning, error or critical (default: info).", valueName: "level")
-    )
+    @Option("Log level: trace, debug, info, notice, warning, error or critical (default: info).", valueName: "level")
     package var logLevel: String?
-    @Option(help: ArgumentHelp("Log format: text or json (default: text).", valueName: "format"))
+    @Option("Log format: text or json (default: text).", valueName: "format")
     package var logFormat: String?
-    @Option(
-        help: ArgumentHelp(
-            "Interval between checks that all members have the same state (default: 10m).", valueName: "time"))
+    @Option("Interval between checks that all members have the same state (default: 10m).", valueName: "time")
     package var compareInterval: String?
     @Option(
-        help: ArgumentHelp(
-            "Interval between saved snapshots of the cluster state, or off (default: 24h; the last seven are kept).",
-            valueName: "time"))
+        "Interval between saved snapshots of the cluster state, or off (default: 24h; the last seven are kept).",
+        valueName: "time")
     package var snapshotInterval: String?
     @Option(
-        help: ArgumentHelp(
-            "Time that a new release's tasks must stay healthy before the release succeeds (default: 10s).",
-            valueName: "time"))
+        "Time that a new release's tasks must stay healthy before the release succeeds (default: 10s).",
+        valueName: "time")
     package var minHealthy: String?
     @Option(
-        help: ArgumentHelp(
-            "Address range for containers (default: 10.210.0.0/16). It can change only while the node is standalone "
-                + "and has no apps.",
-            valueName: "cidr"))
+        "Address range for containers (default: 10.210.0.0/16). It can change only while the node is standalone "
+            + "and has no apps.", valueName: "cidr")
     package var containerSubnet: String?
     @Option(
-        help: ArgumentHelp(
-            "Address range for services' virtual IPs (default: 10.211.0.0/16). It can change only while the node is "
-                + "standalone and has no apps.",
-            valueName: "cidr"))
+        "Address range for services' virtual IPs (default: 10.211.0.0/16). It can change only while the node is "
+            + "standalone and has no apps.", valueName: "cidr")
     package var virtualSubnet: String?
     @Flag(help: "Also assign IPv6 addresses to containers and services. Set this on every node.")
     package var ipv6 = false
-    @Option(
-        help: ArgumentHelp("HTTP and HTTPS ports for web routes (default: 80,443).", valueName: "port,port"))
+    @Option("HTTP and HTTPS ports for web routes (default: 80,443).", valueName: "port,port")
     package var webPorts: String?
     @Flag(help: "Prevent processes in all containers on this node from gaining privileges, for example through sudo.")
     package var noNewPrivileges = false
-    @Option(
-        help: ArgumentHelp(
-            "Allow plain HTTP or an unverified certificate for this registry; repeatable.",
-            valueName: "host[:port]"))
+    @Option("Allow plain HTTP or an unverified certificate for this registry; repeatable.", valueName: "host[:port]")
     package var insecureRegistry: [String] = []
     @Option(
-        help: ArgumentHelp(
-            "CA certificate (PEM) to trust for a registry; repeatable. Certificates in /etc/docker/certs.d are also "
-                + "trusted.",
-            valueName: "host[:port]=file"))
+        "CA certificate (PEM) to trust for a registry; repeatable. Certificates in /etc/docker/certs.d are also "
+            + "trusted.", valueName: "host[:port]=file")
     package var registryCa: [String] = []
-    @Option(
-        help: ArgumentHelp(
-            "Mirror to try before docker.io, or before the specified registry; repeatable.",
-            valueName: "[host=]url"))
+    @Option("Mirror to try before docker.io, or before the specified registry; repeatable.", valueName: "[host=]url")
     package var registryMirror: [String] = []
     @Option(
-        help: ArgumentHelp(
-            "Docker credential helper for pulls from a registry, such as ecr-login; repeatable. Namespace tokens can "
-                + "use it only if you name their namespace, or * for all.",
-            valueName: "[namespace//]host=program"))
+        "Docker credential helper for pulls from a registry, such as ecr-login; repeatable. Namespace tokens can "
+            + "use it only if you name their namespace, or * for all.", valueName: "[namespace//]host=program")
     package var registryHelper: [String] = []
-    @Option(
-        help: ArgumentHelp(
-            "YAML configuration file (default: /etc/hivemind/daemon.yaml, if it exists).", valueName: "file"))
+    @Option("YAML configuration file (default: /etc/hivemind/daemon.yaml, if it exists).", valueName: "file")
     package var config: String?
 
     package init() {}

@@ -5,15 +5,10 @@ package import Console
 
 /// On verbs that read a data directory and need no daemon.
 package struct OfflineOptions: ParsableArguments {
-    @Option(
-        help: ArgumentHelp(
-            "Data directory (HIVEMIND_DATA_DIR; default /var/lib/hivemind).", valueName: "dir"),
-        completion: .directory)
+    @Option("Data directory (HIVEMIND_DATA_DIR; default /var/lib/hivemind).", valueName: "dir", completion: .directory)
     package var dataDir: String?
 
-    @Option(
-        name: [.customShort("o"), .long],
-        help: ArgumentHelp("Output format (HIVEMIND_OUTPUT; default table).", valueName: "format"))
+    @Option("Output format (HIVEMIND_OUTPUT; default table).", valueName: "format", short: "o")
     package var output: OutputFormat?
 
     package init() {}

@@ -5,24 +5,18 @@ internal import Console
 /// What cannot be read from the file a cluster is restored from.
 package struct RestoreOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            "Node of the old cluster to restore this machine as (default: the node with this host's name, or the "
-                + "only node).",
-            valueName: "name"))
+        "Node of the old cluster to restore this machine as (default: the node with this host's name, or the "
+            + "only node).", valueName: "name")
     package var node: String?
     @Option(
-        help: ArgumentHelp(
-            "Address at which other nodes reach this machine (default: the address of its default route). Only for "
-                + "clusters formed with join tokens.",
-            valueName: "address"))
+        "Address at which other nodes reach this machine (default: the address of its default route). Only for "
+            + "clusters formed with join tokens.", valueName: "address")
     package var advertise: String?
     @Option("TCP port for traffic between nodes (default: 4484).", valueName: "port") package var peerPort: Int?
     @Option("TCP port of the API (default: 4483).", valueName: "port") package var apiPort: Int?
     @Option(
-        help: ArgumentHelp(
-            "File with the recovery code from `cluster init`, or - for standard input (default: prompt on a "
-                + "terminal).",
-            valueName: "file"), completion: .file())
+        "File with the recovery code from `cluster init`, or - for standard input (default: prompt on a "
+            + "terminal).", valueName: "file", completion: .file())
     package var recoveryCodeFile: String?
     @Flag(help: "Read the recovery code from standard input.")
     package var recoveryCodeStdin: Bool = false

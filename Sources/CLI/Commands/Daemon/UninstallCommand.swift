@@ -21,9 +21,7 @@ package struct UninstallCommand: DaemonVerb {
     package var keepData = false
     @Flag(name: .yes, help: .skipPrompt)
     package var yes = false
-    @Option(
-        help: ArgumentHelp("Data directory (default: from the daemon's configuration).", valueName: "dir"),
-        completion: .directory)
+    @Option("Data directory (default: from the daemon's configuration).", valueName: "dir", completion: .directory)
     package var dataDir: String?
 
     package init() {}

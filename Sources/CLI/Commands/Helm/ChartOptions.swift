@@ -5,8 +5,7 @@ internal import Console
 /// Helm's flags that select a chart and its values.
 struct ChartOptions: ParsableArguments {
     @Option(
-        name: [.customShort("f"), .long],
-        help: ArgumentHelp("YAML file with values, or - for standard input (repeatable).", valueName: "file"),
+        "YAML file with values, or - for standard input (repeatable).", valueName: "file", short: "f",
         completion: .file())
     var values: [String] = []
     @Option("Set values, such as a.b=1,c=2 (repeatable).", valueName: "key=value") var set: [String] = []
@@ -27,21 +26,21 @@ struct ChartOptions: ParsableArguments {
     var password: String?
     @Flag(help: "Read the password from standard input.")
     var passwordStdin: Bool = false
-    @Option(help: ArgumentHelp("Read the password from a file.", valueName: "file"), completion: .file())
+    @Option("Read the password from a file.", valueName: "file", completion: .file())
     var passwordFile: String?
     @Flag(help: "Also send the login to other hosts that the repository refers to.")
     var passCredentials: Bool = false
-    @Option(help: ArgumentHelp("CA certificates for the repository's server.", valueName: "file"), completion: .file())
+    @Option("CA certificates for the repository's server.", valueName: "file", completion: .file())
     var caFile: String?
-    @Option(help: ArgumentHelp("Client certificate for the repository.", valueName: "file"), completion: .file())
+    @Option("Client certificate for the repository.", valueName: "file", completion: .file())
     var certFile: String?
-    @Option(help: ArgumentHelp("Key of the client certificate.", valueName: "file"), completion: .file())
+    @Option("Key of the client certificate.", valueName: "file", completion: .file())
     var keyFile: String?
     @Flag(help: "Do not verify the certificate of the repository's server.")
     var insecureSkipTlsVerify: Bool = false
     @Flag(help: "Verify the chart's signature before using it.")
     var verify: Bool = false
-    @Option(help: ArgumentHelp("Public keys for --verify.", valueName: "file"), completion: .file())
+    @Option("Public keys for --verify.", valueName: "file", completion: .file())
     var keyring: String?
     @Flag(help: "Download the dependencies of a chart directory first.")
     var dependencyUpdate: Bool = false

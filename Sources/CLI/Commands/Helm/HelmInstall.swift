@@ -46,7 +46,7 @@ struct HelmUpgrade: AsyncParsableCommand {
         examples: "helm upgrade shop ./chart --reuse-values --set replicas=3",
         "helm upgrade --install shop ./chart -f values.yaml")
 
-    @Flag(name: [.customShort("i"), .long], help: "Install the release if it does not exist.")
+    @Flag("Install the release if it does not exist.", short: "i")
     var install: Bool = false
     @Flag(help: "Start from the previous values and the previous chart's defaults.")
     var reuseValues: Bool = false

@@ -10,7 +10,7 @@ struct HelmList: WatchableVerb {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "list", abstract: "List releases.", discussion: "Example:\n  hivemind helm list", aliases: ["ls"])
 
-    @Flag(name: [.customShort("a"), .long], help: "Include uninstalled releases whose history is kept.")
+    @Flag("Include uninstalled releases whose history is kept.", short: "a")
     var all: Bool = false
     /// Helm's flag for what happens anyway.
     @Flag(name: [.customShort("A"), .long], help: .hidden) var allNamespaces: Bool = false
@@ -105,7 +105,7 @@ struct HelmGet: AsyncParsableCommand {
     @Argument(help: .release)
     var name: String
     @Option("Revision to read (default: the latest).", valueName: "n") var revision: Int?
-    @Flag(name: [.customShort("a"), .long], help: "Include the chart's default values.")
+    @Flag("Include the chart's default values.", short: "a")
     var all: Bool = false
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption

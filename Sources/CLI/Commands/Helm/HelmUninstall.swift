@@ -34,7 +34,7 @@ struct HelmUninstall: AsyncParsableCommand {
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     /// Helm's flag for what happens anyway.
     @Flag(name: .customLong("wait"), help: .hidden) var isWaiting: Bool = false
-    @Option(help: ArgumentHelp("Time that each hook and each app may take.", valueName: "duration"))
+    @Option("Time that each hook and each app may take.", valueName: "duration")
     var timeout: String = "5m"
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption

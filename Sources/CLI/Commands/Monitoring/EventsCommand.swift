@@ -22,14 +22,10 @@ package struct EventsCommand: AsyncParsableCommand {
 
     @Option("Show events after this index.", valueName: "index") package var after: String?
     @Option(
-        help: ArgumentHelp(
-            "Show only events of these kinds: app, service, task, node, volume, config, job, cron, cluster, "
-                + "model, hub.",
-            valueName: "kind,…"))
+        "Show only events of these kinds: app, service, task, node, volume, config, job, cron, cluster, "
+            + "model, hub.", valueName: "kind,…")
     package var kind: [String] = []
-    @Option(
-        name: [.customShort("f"), .long],
-        help: ArgumentHelp("Filter events by type or app (repeatable).", valueName: "key=value"))
+    @Option("Filter events by type or app (repeatable).", valueName: "key=value", short: "f")
     package var filter: [String] = []
     @Option("Show past events since this time first: 10m, 2h or an RFC 3339 time.", valueName: "time")
     package var since: String?

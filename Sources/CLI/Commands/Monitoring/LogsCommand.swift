@@ -20,27 +20,21 @@ package struct LogsCommand: AsyncParsableCommand {
         help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.",
         completion: .custom(completeTargets))
     var targets: [String] = []
-    @Flag(name: [.customShort("a"), .long], help: "Show the logs of all apps, or of all apps in --namespace.")
+    @Flag("Show the logs of all apps, or of all apps in --namespace.", short: "a")
     var all = false
-    @Option(
-        name: [.customShort("c"), .long],
-        help: ArgumentHelp("Show only this container of a pod or service of an app.", valueName: "name"))
+    @Option("Show only this container of a pod or service of an app.", valueName: "name", short: "c")
     var container: String?
-    @Flag(name: [.customShort("f"), .long], help: "Follow log output.")
+    @Flag("Follow log output.", short: "f")
     package var follow = false
-    @Option(
-        name: [.customShort("n"), .long],
-        help: ArgumentHelp("Number of lines to show from the end of each task's log, or `all`.", valueName: "lines"))
+    @Option("Number of lines to show from the end of each task's log, or `all`.", valueName: "lines", short: "n")
     package var tail: TailCount?
     @Option("Show logs since this time: 10m, 2h or an RFC 3339 time.", valueName: "time") package var since: String?
     @Option("Show logs before this time.", valueName: "time") package var until: String?
-    @Flag(
-        name: [.customShort("p"), .long], help: "Show the logs of the previous container, from before the last restart."
-    )
+    @Flag("Show the logs of the previous container, from before the last restart.", short: "p")
     package var previous = false
     @Option("Show only lines that match this regular expression; prefix it with (?i) to ignore case.", valueName: "re")
     package var grep: String?
-    @Flag(name: [.customShort("t"), .long], help: "Show timestamps.")
+    @Flag("Show timestamps.", short: "t")
     package var timestamps = false
     /// Of `docker compose logs`.
     @Flag(help: .hidden) var noLogPrefix = false

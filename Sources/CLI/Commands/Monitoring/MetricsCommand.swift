@@ -29,7 +29,7 @@ package struct MetricsCommand: AsyncParsableCommand {
     package var name: String?
     @Option("Show metrics since this time: 10m, 7d or an RFC 3339 time (default: 1h).", valueName: "time")
     package var since: String?
-    @Flag(name: [.customShort("a"), .long], help: "Include tasks that have exited.")
+    @Flag("Include tasks that have exited.", short: "a")
     var all = false
     @OptionGroup package var global: GlobalOptions
     @OptionGroup package var scope: NamespaceOption

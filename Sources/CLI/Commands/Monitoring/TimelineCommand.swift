@@ -23,9 +23,7 @@ package struct TimelineCommand: AsyncParsableCommand {
     @Option(
         "Show events around this time: 03:10 (UTC, within the last 24 hours) or an RFC 3339 time.", valueName: "time")
     var at: String?
-    @Option(
-        name: [.customShort("n"), .long],
-        help: ArgumentHelp("Show at most this many of the most recent events.", valueName: "n"))
+    @Option("Show at most this many of the most recent events.", valueName: "n", short: "n")
     package var limit: Int = 200
     @OptionGroup package var global: GlobalOptions
     @OptionGroup package var read: ReadOption

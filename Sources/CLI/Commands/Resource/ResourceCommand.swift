@@ -55,11 +55,9 @@ struct ResourceWords {
 }
 
 struct SelectionOptions: ParsableArguments {
-    @Option(
-        name: [.customShort("l"), .long],
-        help: ArgumentHelp("Label selector, such as tier=web,env!=test or 'zone in (a,b)'.", valueName: "labels"))
+    @Option("Label selector, such as tier=web,env!=test or 'zone in (a,b)'.", valueName: "labels", short: "l")
     var selector: String?
-    @Flag(name: [.customShort("A"), .long], help: "Include all namespaces, even if a default namespace is set.")
+    @Flag("Include all namespaces, even if a default namespace is set.", short: "A")
     var allNamespaces: Bool = false
 
     func client(_ global: GlobalOptions, _ scope: NamespaceOption) -> Client {

@@ -31,9 +31,7 @@ struct ResourceDelete: AsyncParsableCommand {
         help: ArgumentHelp("Delete the resources in this file. Can be repeated.", valueName: "file"),
         completion: .file())
     var filename: [String] = []
-    @Option(
-        name: [.customShort("l"), .long],
-        help: ArgumentHelp("Delete those of the kind with these labels.", valueName: "labels"))
+    @Option("Delete those of the kind with these labels.", valueName: "labels", short: "l")
     var selector: String?
     @Flag(help: "Delete all resources of the kind in the namespace.")
     var all: Bool = false

@@ -23,7 +23,7 @@ struct ResourceGet: AsyncParsableCommand {
         completion: .custom(completeKinds))
     var words: [String]
     @OptionGroup var selection: SelectionOptions
-    @Flag(name: [.customShort("w"), .long], help: "Print each change, as `resource watch` does.")
+    @Flag("Print each change, as `resource watch` does.", short: "w")
     var watch: Bool = false
     @OptionGroup var global: GlobalOptions
     @OptionGroup var read: ReadOption

@@ -19,48 +19,38 @@ package struct ServiceOptions: ParsableArguments {
     package var mode: ServiceMode?
 
     @Option(
-        name: [.customShort("p"), .long],
-        help: ArgumentHelp(
-            "Publish a port on every node, optionally on one address only; target=80,published=8080,mode=host "
-                + "publishes it only on nodes that run a task; repeatable.",
-            valueName: "[[address:]host:]container[/udp]"))
+        "Publish a port on every node, optionally on one address only; target=80,published=8080,mode=host "
+            + "publishes it only on nodes that run a task; repeatable.", valueName: "[[address:]host:]container[/udp]",
+        short: "p")
     package var port: [String] = []
 
     @Option(
-        name: [.customShort("v"), .long],
-        help: ArgumentHelp(
-            "Mount a volume or a host path; repeatable. A name like data-{replica} creates one volume per replica.",
-            valueName: "source:/path[:ro]"))
+        "Mount a volume or a host path; repeatable. A name like data-{replica} creates one volume per replica.",
+        valueName: "source:/path[:ro]", short: "v")
     package var volume: [String] = []
 
     @Option("Mount a tmpfs; repeatable.", valueName: "/path[:size=64m,mode=1777]") var tmpfs: [String] = []
 
     @Option(
-        name: [.customShort("e"), .long],
-        help: ArgumentHelp(
-            "Set an environment variable (NAME alone uses your shell's value); repeatable.", valueName: "name[=value]"))
+        "Set an environment variable (NAME alone uses your shell's value); repeatable.", valueName: "name[=value]",
+        short: "e")
     var env: [String] = []
 
     @Option(
-        help: ArgumentHelp(
-            "Read environment variables from a file: one NAME=value per line, quoted as in Compose; repeatable.",
-            valueName: "file"),
-        completion: .file())
+        "Read environment variables from a file: one NAME=value per line, quoted as in Compose; repeatable.",
+        valueName: "file", completion: .file())
     package var envFile: [String] = []
 
     @Option(
-        help: ArgumentHelp(
-            "Mount a secret as an in-memory file (default: /run/secrets/NAME), or set an environment variable with "
-                + "NAME:env:VARIABLE; repeatable.",
-            valueName: "name[:target]"))
+        "Mount a secret as an in-memory file (default: /run/secrets/NAME), or set an environment variable with "
+            + "NAME:env:VARIABLE; repeatable.", valueName: "name[:target]")
     package var secret: [String] = []
 
     @Option("Mount a config as a file; repeatable.", valueName: "name:/path") package var config: [String] = []
 
     @Option("CPU limit in cores, such as 0.5, 2 or 250m.", valueName: "cores") package var cpu: String?
 
-    @Option(
-        name: [.customShort("m"), .long], help: ArgumentHelp("Memory limit, such as 256m or 1g.", valueName: "size"))
+    @Option("Memory limit, such as 256m or 1g.", valueName: "size", short: "m")
     var memory: String?
 
     @Option("CPU cores to reserve on the node for each replica.", valueName: "cores") var reserveCpu: String?
@@ -81,19 +71,14 @@ package struct ServiceOptions: ParsableArguments {
     @Option("Maximum number of processes and threads (default: 4096).", valueName: "n") var pids: Int64?
 
     @Option(
-        help: ArgumentHelp(
-            "Restart policy for a container that exits (default: always, except for `run` and jobs, which are not "
-                + "restarted).",
-            valueName: "policy"))
+        "Restart policy for a container that exits (default: always, except for `run` and jobs, which are not "
+            + "restarted).", valueName: "policy")
     package var restart: RestartPolicy?
 
-    @Option(
-        name: [.customShort("u"), .long],
-        help: ArgumentHelp("User to run as in the container.", valueName: "user[:group]"))
+    @Option("User to run as in the container.", valueName: "user[:group]", short: "u")
     package var user: String?
 
-    @Option(
-        name: [.customShort("w"), .long], help: ArgumentHelp("Working directory in the container.", valueName: "path"))
+    @Option("Working directory in the container.", valueName: "path", short: "w")
     var workdir: String?
 
     @Option("Host name in the container.", valueName: "name") package var hostname: String?
@@ -101,8 +86,7 @@ package struct ServiceOptions: ParsableArguments {
     @Option("Override the image's entrypoint; repeat the flag for each argument.", valueName: "word")
     package var entrypoint: [String] = []
 
-    @Option(
-        name: [.customShort("l"), .long], help: ArgumentHelp("Set a label; repeatable.", valueName: "name=value"))
+    @Option("Set a label; repeatable.", valueName: "name=value", short: "l")
     package var label: [String] = []
 
     @Flag(help: "Mount the container's root file system read-only.")
@@ -120,19 +104,16 @@ package struct ServiceOptions: ParsableArguments {
     package var stopSignal: String?
 
     @Option(
-        help: ArgumentHelp(
-            "Update secrets and configs in running tasks and send this signal (or `none`) instead of replacing the "
-                + "tasks.", valueName: "signal")
-    )
+        "Update secrets and configs in running tasks and send this signal (or `none`) instead of replacing the "
+            + "tasks.", valueName: "signal")
     var reloadSignal: String?
 
     @Option("Time to wait for the container to stop before killing it (default: 10s).", valueName: "duration")
     var stopTimeout: String?
 
     @Option(
-        help: ArgumentHelp(
-            "Whether the service's DNS name resolves to a virtual IP (vip, the default) or to the replicas' "
-                + "addresses (dnsrr).", valueName: "mode"))
+        "Whether the service's DNS name resolves to a virtual IP (vip, the default) or to the replicas' "
+            + "addresses (dnsrr).", valueName: "mode")
     var endpointMode: EndpointMode?
 
     @Option("Load balancing of connections: round robin (default), random, or by client address.", valueName: "mode")

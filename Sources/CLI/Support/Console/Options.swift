@@ -5,19 +5,14 @@ package import ArgumentParser
 /// On every verb that talks to the daemon.
 package struct GlobalOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            "Path of the daemon's socket (HIVEMIND_SOCKET; default /run/hivemind/hivemind.sock).", valueName: "path"),
+        "Path of the daemon's socket (HIVEMIND_SOCKET; default /run/hivemind/hivemind.sock).", valueName: "path",
         completion: .file())
     package var socket: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Context of the cluster to connect to; see `hivemind context` (HIVEMIND_CONTEXT).", valueName: "name"))
+    @Option("Context of the cluster to connect to; see `hivemind context` (HIVEMIND_CONTEXT).", valueName: "name")
     package var context: String?
 
-    @Option(
-        name: [.customShort("o"), .long],
-        help: ArgumentHelp("Output format (HIVEMIND_OUTPUT; default table).", valueName: "format"))
+    @Option("Output format (HIVEMIND_OUTPUT; default table).", valueName: "format", short: "o")
     package var output: OutputFormat?
 
     package init() {}
@@ -82,14 +77,11 @@ package struct GlobalOptions: ParsableArguments {
 /// On verbs whose `-o` names a file: the rest of what all others take.
 package struct ConnectionOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            "Path of the daemon's socket (HIVEMIND_SOCKET; default /run/hivemind/hivemind.sock).", valueName: "path"),
+        "Path of the daemon's socket (HIVEMIND_SOCKET; default /run/hivemind/hivemind.sock).", valueName: "path",
         completion: .file())
     package var socket: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Context of the cluster to connect to; see `hivemind context` (HIVEMIND_CONTEXT).", valueName: "name"))
+    @Option("Context of the cluster to connect to; see `hivemind context` (HIVEMIND_CONTEXT).", valueName: "name")
     package var context: String?
 
     package init() {}
@@ -103,9 +95,7 @@ package struct ConnectionOptions: ParsableArguments {
 
 /// On verbs that talk to no daemon.
 package struct ShowOptions: ParsableArguments {
-    @Option(
-        name: [.customShort("o"), .long],
-        help: ArgumentHelp("Output format (HIVEMIND_OUTPUT; default table).", valueName: "format"))
+    @Option("Output format (HIVEMIND_OUTPUT; default table).", valueName: "format", short: "o")
     package var output: OutputFormat?
 
     package init() {}
@@ -121,13 +111,11 @@ package struct ReadOption: ParsableArguments {
     package enum Consistency: String, CaseIterable, ExpressibleByArgument { case linearizable, leader, local }
 
     @Option(
-        help: ArgumentHelp(
-            """
-            How current the data must be: linearizable (confirmed by a majority), leader (the leader's copy, \
-            without that confirmation) or local (this node's copy). The default is linearizable for one object and \
-            local for lists.
-            """,
-            valueName: "level"))
+        """
+        How current the data must be: linearizable (confirmed by a majority), leader (the leader's copy, \
+        without that confirmation) or local (this node's copy). The default is linearizable for one object and \
+        local for lists.
+        """, valueName: "level")
     package var consistency: Consistency?
 
     package init() {}
@@ -137,10 +125,7 @@ package struct ReadOption: ParsableArguments {
 
 /// On verbs about apps, services, tasks, volumes and configs.
 package struct NamespaceOption: ParsableArguments {
-    @Option(
-        help: ArgumentHelp(
-            "Namespace to use (HIVEMIND_NAMESPACE; default `default`, but lists show all namespaces).", valueName: "ns")
-    )
+    @Option("Namespace to use (HIVEMIND_NAMESPACE; default `default`, but lists show all namespaces).", valueName: "ns")
     package var namespace: String?
 
     package init() {}

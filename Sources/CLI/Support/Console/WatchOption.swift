@@ -16,7 +16,7 @@ extension WatchableVerb {
 
 /// Shows a list again and again: in the same place of a terminal, for files and programs one after the other.
 package struct WatchOption: ParsableArguments {
-    @Flag(name: [.customShort("w"), .long], help: "Watch for changes and refresh the output until Ctrl-C.")
+    @Flag("Watch for changes and refresh the output until Ctrl-C.", short: "w")
     package var watch = false
 
     package init() {}

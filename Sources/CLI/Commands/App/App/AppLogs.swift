@@ -18,23 +18,19 @@ struct AppLogs: AsyncParsableCommand {
         examples: "app logs web -f", "app logs web --tail 100 --since 10m --timestamps")
 
     @OptionGroup var app: AppNameArgument
-    @Flag(name: [.customShort("f"), .long], help: "Follow the log output.")
+    @Flag("Follow the log output.", short: "f")
     var follow = false
-    @Option(
-        name: [.customShort("n"), .long],
-        help: ArgumentHelp("Number of lines to show from the end of each task's log, or `all`.", valueName: "lines"))
+    @Option("Number of lines to show from the end of each task's log, or `all`.", valueName: "lines", short: "n")
     var tail: TailCount?
     @Option("Show logs since this time: 10m, 2h, or an RFC 3339 timestamp.", valueName: "when") var since: String?
     @Option("Show logs until this time: 10m, 2h, or an RFC 3339 timestamp.", valueName: "when") var until: String?
-    @Flag(
-        name: [.customShort("p"), .long], help: "Show the logs of the previous container, from before the last restart."
-    )
+    @Flag("Show the logs of the previous container, from before the last restart.", short: "p")
     var previous = false
     @Option("Show only lines that match this regular expression; prefix it with (?i) to ignore case.", valueName: "re")
     var grep: String?
     @Option("Show only the logs of this service.", valueName: "name") var service: String?
     @Option("Show only the logs of this task (ID or ID prefix).", valueName: "id") var task: String?
-    @Flag(name: [.customShort("t"), .long], help: "Show timestamps.")
+    @Flag("Show timestamps.", short: "t")
     var timestamps = false
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption

@@ -29,9 +29,7 @@ struct AppPlan: AsyncParsableCommand {
 
     @OptionGroup var app: AppNameArgument
     @Option(
-        name: [.customShort("f"), .long],
-        help: ArgumentHelp(
-            "Compose file, or - for standard input; later files override earlier ones.", valueName: "file"),
+        "Compose file, or - for standard input; later files override earlier ones.", valueName: "file", short: "f",
         completion: .file(extensions: ["yaml", "yml"]))
     var file: [String] = []
     @Option("Enable a profile of the Compose file; repeatable.", valueName: "name") var profile: [String] = []

@@ -38,9 +38,7 @@ struct ImportKube: AsyncParsableCommand {
     var dryRun = false
     @Flag(help: "Skip unsupported parts and import the rest.")
     var skipUnsupported = false
-    @Flag(
-        name: [.customShort("a"), .long],
-        help: "Also show differences that need no action; with --dry-run, show every key.")
+    @Flag("Also show differences that need no action; with --dry-run, show every key.", short: "a")
     var all = false
     @Option(
         help: "Helm hooks to run. `auto` runs upgrade hooks if an app was imported before, and install hooks otherwise."

@@ -24,7 +24,7 @@ struct AppCheck: AsyncParsableCommand {
         examples: "app check")
 
     @OptionGroup(title: "Compose file") var project: ProjectOptions
-    @Flag(name: [.customShort("a"), .long], help: "Also show keys that are honoured or ignored.")
+    @Flag("Also show keys that are honoured or ignored.", short: "a")
     var all = false
     @OptionGroup var global: GlobalOptions
 

@@ -32,8 +32,8 @@ struct AppExport: AsyncParsableCommand {
     @Option(name: .customLong("as"), help: "Export format (default: compose).")
     var form: Form?
     @Option(
-        help: ArgumentHelp("Write a project for Docker, with its data, to a new directory.", valueName: "directory"),
-        completion: .directory)
+        "Write a project for Docker, with its data, to a new directory.", valueName: "directory", completion: .directory
+    )
     var withData: String?
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption

@@ -30,33 +30,25 @@ struct AppRun: AsyncParsableCommand {
     @Flag(help: "Do not start the service's dependencies.")
     var noDeps = false
     @Option(
-        name: [.customShort("e"), .long],
-        help: ArgumentHelp(
-            "Set an environment variable (NAME alone uses your shell's value); repeatable.", valueName: "name[=value]"))
+        "Set an environment variable (NAME alone uses your shell's value); repeatable.", valueName: "name[=value]",
+        short: "e")
     var env: [String] = []
-    @Option(
-        name: [.customShort("u"), .long],
-        help: ArgumentHelp("User to run as in the container.", valueName: "user[:group]"))
+    @Option("User to run as in the container.", valueName: "user[:group]", short: "u")
     var user: String?
-    @Option(
-        name: [.customShort("w"), .long], help: ArgumentHelp("Working directory in the container.", valueName: "path"))
+    @Option("Working directory in the container.", valueName: "path", short: "w")
     var workdir: String?
     @Option("Override the service's entrypoint; may include arguments.", valueName: "words") var entrypoint: String?
-    @Option(
-        name: [.customShort("v"), .long],
-        help: ArgumentHelp("Mount an additional volume or host path; repeatable.", valueName: "source:/path[:ro]"))
+    @Option("Mount an additional volume or host path; repeatable.", valueName: "source:/path[:ro]", short: "v")
     var volume: [String] = []
-    @Option(
-        name: [.customShort("p"), .long],
-        help: ArgumentHelp("Publish a port; repeatable.", valueName: "[[address:]host:]container"))
+    @Option("Publish a port; repeatable.", valueName: "[[address:]host:]container", short: "p")
     var publish: [String] = []
-    @Flag(name: [.customShort("P"), .long], help: "Publish the service's ports, which must be free.")
+    @Flag("Publish the service's ports, which must be free.", short: "P")
     var servicePorts = false
     @Flag(
         name: [.customShort("T"), .customLong("no-tty")], help: "Do not allocate a TTY, even on a terminal.")
     var noTerminal = false
     @Flag(name: .customLong("no-TTY"), help: .hidden) var noTTY = false
-    @Flag(name: [.customShort("d"), .long], help: "Run the container in the background and print its name.")
+    @Flag("Run the container in the background and print its name.", short: "d")
     var detach = false
     @Flag(help: "Build the service's image first (default).")
     var build = false
@@ -70,8 +62,7 @@ struct AppRun: AsyncParsableCommand {
 
     // Without the short name of a project's: `-p` is a port here, as with Docker.
     @Option(
-        name: [.customShort("f"), .long],
-        help: ArgumentHelp("Compose file; later files override earlier ones.", valueName: "file"),
+        "Compose file; later files override earlier ones.", valueName: "file", short: "f",
         completion: .file(extensions: ["yaml", "yml"]))
     var file: [String] = []
     @Option(help: .projectVariables, completion: .file()) var envFile: [String] = []

@@ -22,10 +22,8 @@ package struct DownCommand: AsyncParsableCommand {
 
     @OptionGroup(title: "Compose file") package var project: ProjectOptions
     @Flag(
-        name: [.customShort("v"), .long],
-        help:
-            "Also delete the volumes that the Compose file declares, with all their data, and all secrets and configs of the app."
-    )
+        "Also delete the volumes that the Compose file declares, with all their data, and all secrets and configs of the app.",
+        short: "v")
     package var volumes = false
     @Flag(help: .hidden) var removeOrphans = false
     @Flag(name: .yes, help: .skipPrompt) var yes = false

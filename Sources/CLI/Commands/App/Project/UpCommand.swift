@@ -57,9 +57,7 @@ package struct UpCommand: AsyncParsableCommand {
     @Flag(help: "Build nothing; services keep the images that they run.")
     var noBuild = false
     @Option("Build nothing; deploy the images that run in this environment.", valueName: "name") var imagesFrom: String?
-    @Option(
-        help: ArgumentHelp("Read the project from a tar archive, or - for standard input.", valueName: "file"),
-        completion: .file())
+    @Option("Read the project from a tar archive, or - for standard input.", valueName: "file", completion: .file())
     var archive: String?
     @Option(
         "Route a domain, or a host below the cluster domain, to a service until `route rm` or `down`; repeatable.",
@@ -71,7 +69,7 @@ package struct UpCommand: AsyncParsableCommand {
     @Option("Set the number of replicas of a service; repeatable.", valueName: "service=n") var scale: [String] = []
     @Flag(help: "Recreate tasks even if their configuration is unchanged.")
     var forceRecreate = false
-    @Flag(name: [.customShort("V"), .long], help: "Create new anonymous volumes instead of reusing the old ones.")
+    @Flag("Create new anonymous volumes instead of reusing the old ones.", short: "V")
     var renewAnonVolumes = false
     @Option("When to pull images; overrides pull_policy.", valueName: "when") var pull: PullPolicy?
     /// What `docker compose up` needs and this one does anyway.

@@ -36,26 +36,18 @@ struct SourceSet: AsyncParsableCommand {
     @Option("Route a domain to a service; repeatable.", valueName: "domain[=service[:port]]") var domain: [String] = []
     @OptionGroup var route: RouteOption
     @OptionGroup var environment: EnvironmentOption
-    @Option(
-        name: [.customShort("e"), .long],
-        help: ArgumentHelp(
-            "Set a variable (NAME alone uses your shell's value); repeatable.", valueName: "name[=value]"))
+    @Option("Set a variable (NAME alone uses your shell's value); repeatable.", valueName: "name[=value]", short: "e")
     var env: [String] = []
-    @Option(
-        help: ArgumentHelp("Set the variables of a local .env file; '' removes all variables.", valueName: "file"),
-        completion: .file())
+    @Option("Set the variables of a local .env file; '' removes all variables.", valueName: "file", completion: .file())
     var envFile: String?
     @Option("Remove a variable, even if the app uses it; repeatable.", valueName: "name") var envRm: [String] = []
     @Option("Time between two polls (default: 15s).", valueName: "duration") var every: String?
     @Option("Accept webhooks that are signed with the secret of this name.", valueName: "secret")
     var webhookSecret: String?
     @Option("Name of a secret with a token, USER:PASSWORD or an SSH key.", valueName: "secret") var credentials: String?
-    @Option(
-        help: ArgumentHelp("The server's SSH host keys (default: trust the first key).", valueName: "file"),
-        completion: .file())
+    @Option("The server's SSH host keys (default: trust the first key).", valueName: "file", completion: .file())
     var knownHosts: String?
-    @Option(
-        help: ArgumentHelp("PEM file with the git server's CA certificate.", valueName: "file"), completion: .file())
+    @Option("PEM file with the git server's CA certificate.", valueName: "file", completion: .file())
     var caFile: String?
     @Option("Time limit for building and deploying a commit (default: 30m).", valueName: "duration")
     var deployTimeout: String?
@@ -70,7 +62,7 @@ struct SourceSet: AsyncParsableCommand {
     @Option("Give previews a copy of a secret; repeatable.", valueName: "name[=secret]")
     var previewSecret: [String] = []
     @Option("Like --env, for previews.", valueName: "name[=value]") var previewEnv: [String] = []
-    @Option(help: ArgumentHelp("Like --env-file, for previews.", valueName: "file"), completion: .file())
+    @Option("Like --env-file, for previews.", valueName: "file", completion: .file())
     var previewEnvFile: String?
     @Option("Like --env-rm, for previews.", valueName: "name") var previewEnvRm: [String] = []
     @OptionGroup var wait: WaitOptions

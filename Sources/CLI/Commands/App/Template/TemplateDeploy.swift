@@ -26,9 +26,7 @@ struct TemplateDeploy: AsyncParsableCommand {
     @Option(help: "Domain of the app; further addresses get names below it.")
     var domain: String?
     @OptionGroup var route: RouteOption
-    @Option(
-        name: [.customShort("e"), .long],
-        help: ArgumentHelp("Set a variable of the template; repeatable.", valueName: "name[=value]"))
+    @Option("Set a variable of the template; repeatable.", valueName: "name[=value]", short: "e")
     var env: [String] = []
     @Option("Time for a new container to become healthy (default: 4m).", valueName: "duration")
     var healthStartPeriod: String?

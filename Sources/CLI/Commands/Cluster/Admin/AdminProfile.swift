@@ -26,10 +26,10 @@ struct AdminProfile: AsyncParsableCommand {
     @Argument(help: "Directory for the files (default: the current directory).", completion: .directory)
     var directory: String?
     @Option(
-        help: ArgumentHelp("Node to profile (default: the node that the CLI connects to).", valueName: "name"),
+        "Node to profile (default: the node that the CLI connects to).", valueName: "name",
         completion: .custom(completeNodeNames))
     var node: String?
-    @Option(help: ArgumentHelp("How long to sample, from 1s to 2m.", valueName: "time"))
+    @Option("How long to sample, from 1s to 2m.", valueName: "time")
     var duration: String = "\(ProfileRequest.secondsDefault)s"
     @Option(help: "Record only this profile (default: both).")
     var type: Kind?

@@ -15,8 +15,7 @@ struct AuthOIDCCommand: ParsableCommand {
 
 /// The flags that name an OIDC issuer.
 struct IssuerOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Issuer URL, as in the `iss` claim of its tokens.", valueName: "url")) var issuer:
-        String?
+    @Option("Issuer URL, as in the `iss` claim of its tokens.", valueName: "url") var issuer: String?
     @Option(
         name: .customLong("ca-file"),
         help: ArgumentHelp("CA certificate to trust for the issuer, in PEM format.", valueName: "file"),
@@ -62,12 +61,12 @@ struct AuthOIDCSet: AsyncParsableCommand {
     @OptionGroup var source: IssuerOptions
     @Option("ID of the client at the provider.", valueName: "id") var clientId: String?
     @Flag(help: "Read the client secret from standard input.") var clientSecretStdin = false
-    @Option(help: ArgumentHelp("Read the client secret from a file.", valueName: "file"), completion: .file())
+    @Option("Read the client secret from a file.", valueName: "file", completion: .file())
     var clientSecretFile: String?
     @Flag(help: "Remove the stored client secrets.") var noClientSecret = false
     @Option("ID of the client for `login --sso`, if the provider needs another one.", valueName: "id")
     var deviceClientId: String?
-    @Option(help: ArgumentHelp("File with the secret of that client.", valueName: "file"), completion: .file())
+    @Option("File with the secret of that client.", valueName: "file", completion: .file())
     var deviceClientSecretFile: String?
     @Flag(help: "Read the secret of that client from standard input.")
     var deviceClientSecretStdin: Bool = false

@@ -29,8 +29,7 @@ struct AuthTokenCreate: AsyncParsableCommand {
         "auth token create --name deploy --role operator --without exec,forward",
         "auth token create --name laptop --rotate 7d --ttl 365d")
 
-    @Option(help: ArgumentHelp("Name of the token's owner, shown in lists and logs.", valueName: "text")) var name:
-        String?
+    @Option("Name of the token's owner, shown in lists and logs.", valueName: "text") var name: String?
     @Option(help: "Role of the token: viewer, operator or admin (default: viewer).")
     var role: String?
     @Option("Restrict the token to one namespace (default: all namespaces).", valueName: "ns") var namespace: String?

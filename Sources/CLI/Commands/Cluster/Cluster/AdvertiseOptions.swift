@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
+internal import Console
 
 /// Where the other nodes find this one.
 struct AdvertiseOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            """
-            IPv4 address at which other nodes reach this machine; it may be a public address that NAT maps to it \
-            (default: for a join, the address from which it reaches the cluster; else that of its default route).
-            """,
-            valueName: "addr"))
+        """
+        IPv4 address at which other nodes reach this machine; it may be a public address that NAT maps to it \
+        (default: for a join, the address from which it reaches the cluster; else that of its default route).
+        """, valueName: "addr")
     var advertise: String?
     @OptionGroup var ports: PortOptions
 
@@ -18,9 +17,9 @@ struct AdvertiseOptions: ParsableArguments {
 }
 
 struct PortOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("TCP port for traffic between nodes (default: 4484).", valueName: "port"))
+    @Option("TCP port for traffic between nodes (default: 4484).", valueName: "port")
     var peerPort: Int?
-    @Option(help: ArgumentHelp("TCP port of the remote API, which uses TLS (default: 4483).", valueName: "port"))
+    @Option("TCP port of the remote API, which uses TLS (default: 4483).", valueName: "port")
     var apiPort: Int?
 
     func validate() throws {

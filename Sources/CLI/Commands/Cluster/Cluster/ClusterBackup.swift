@@ -43,9 +43,8 @@ package struct ClusterBackup: AsyncParsableCommand {
 
     struct Options: ParsableArguments {
         @Option(
-            help: ArgumentHelp(
-                "Backup target: s3://bucket/prefix, a directory that all nodes share, or restic:LOCATION (default: "
-                    + "the last one).", valueName: "place"))
+            "Backup target: s3://bucket/prefix, a directory that all nodes share, or restic:LOCATION (default: "
+                + "the last one).", valueName: "place")
         var to: String?
         @OptionGroup var period: BackupPeriod
         @Option(
@@ -57,9 +56,8 @@ package struct ClusterBackup: AsyncParsableCommand {
         var now = false
         @Option("Secret that contains the target's access keys.", valueName: "secret") var credentials: String?
         @Option(
-            help: ArgumentHelp(
-                "URL of an S3-compatible service (default: Amazon S3). Use {bucket} if the host name includes the "
-                    + "bucket.", valueName: "URL"))
+            "URL of an S3-compatible service (default: Amazon S3). Use {bucket} if the host name includes the "
+                + "bucket.", valueName: "URL")
         var endpoint: String?
         @Option(help: "Region of the bucket (default: us-east-1).")
         var region: String?

@@ -23,7 +23,7 @@ struct ClusterJoin: AsyncParsableCommand {
 
     @Argument(help: "Join token, as printed by `hivemind cluster token create`.")
     var token: String?
-    @Option(help: ArgumentHelp("Read the token from a file.", valueName: "file"), completion: .file())
+    @Option("Read the token from a file.", valueName: "file", completion: .file())
     var tokenFile: String?
     @Flag(help: "Read the token from standard input, which keeps it out of the process list.")
     var tokenStdin: Bool = false

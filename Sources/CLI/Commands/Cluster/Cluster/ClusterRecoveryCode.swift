@@ -46,9 +46,7 @@ struct RecoveryCodeConfirm: AsyncParsableCommand {
         examples: "cluster recovery-code confirm", "cluster recovery-code confirm --recovery-code-file code")
 
     @Option(
-        help: ArgumentHelp(
-            "File with the recovery code, or - for standard input (default: prompt, or read a pipe).", valueName: "file"
-        ),
+        "File with the recovery code, or - for standard input (default: prompt, or read a pipe).", valueName: "file",
         completion: .file())
     var recoveryCodeFile: String?
     @Flag(help: "Read the recovery code from standard input.")

@@ -41,14 +41,12 @@ struct ClusterRestore: AsyncParsableCommand {
             """)
 
     @Option(
-        help: ArgumentHelp(
-            "Target of the cluster backup: s3://BUCKET/PREFIX, a directory or restic:REPOSITORY (default with --app: "
-                + "this cluster's).", valueName: "target"))
+        "Target of the cluster backup: s3://BUCKET/PREFIX, a directory or restic:REPOSITORY (default with --app: "
+            + "this cluster's).", valueName: "target")
     var from: String?
     @Option(
-        help: ArgumentHelp(
-            "File with the old cluster's recovery code, or - for standard input (default: prompt on a terminal).",
-            valueName: "file"), completion: .file())
+        "File with the old cluster's recovery code, or - for standard input (default: prompt on a terminal).",
+        valueName: "file", completion: .file())
     var recoveryCodeFile: String?
     @Flag(help: "Read the recovery code from standard input.")
     var recoveryCodeStdin: Bool = false
@@ -74,8 +72,7 @@ struct ClusterRestore: AsyncParsableCommand {
     struct Bucket: ParsableArguments {
         @Option("Secret of this cluster that contains the target's keys.", valueName: "secret") var credentials: String?
         @Option(
-            help: ArgumentHelp(
-                "File with the target's keys, such as ~/.aws/credentials, or - for standard input.", valueName: "file"),
+            "File with the target's keys, such as ~/.aws/credentials, or - for standard input.", valueName: "file",
             completion: .file())
         var credentialsFile: String?
         @Flag(help: "Read the target's keys from standard input.")

@@ -14,7 +14,7 @@ struct SignOnOptions: ParsableArguments {
         help: "Log in through the cluster's identity provider, with a browser on any device.")
     var sso = false
     @Flag(help: "Exchange the OIDC token of a CI job, read from standard input.") var oidcTokenStdin = false
-    @Option(help: ArgumentHelp("Exchange the OIDC token in this file.", valueName: "file"), completion: .file())
+    @Option("Exchange the OIDC token in this file.", valueName: "file", completion: .file())
     var oidcTokenFile: String?
     @Option("Exchange the OIDC token in this environment variable.", valueName: "name") var oidcTokenEnv: String?
     @Option("Trust rule to use, if several match the OIDC token.", valueName: "name") var trustRule: String?

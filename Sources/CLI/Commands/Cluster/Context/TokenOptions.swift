@@ -11,7 +11,7 @@ struct TokenOptions: ParsableArguments {
     @Option("API token. Other users of this machine can see it while the command runs.", valueName: "hm_…")
     var token: String?
     @Flag(help: "Read the token from standard input.") var tokenStdin: Bool = false
-    @Option(help: ArgumentHelp("Read the token from a file.", valueName: "file"), completion: .file())
+    @Option("Read the token from a file.", valueName: "file", completion: .file())
     var tokenFile: String?
 
     var isGiven: Bool { token != nil || tokenFile != nil }

@@ -44,14 +44,11 @@ struct ClusterCreate: AsyncParsableCommand {
     @OptionGroup var packages: PackageOptions
     @Option("ACME directory URL of another CA (default: Let's Encrypt).", valueName: "url") var acmeDirectory: String?
     @Option(
-        help: ArgumentHelp("PEM file with the CA certificate that verifies a private ACME server.", valueName: "file"),
-        completion: .file())
+        "PEM file with the CA certificate that verifies a private ACME server.", valueName: "file", completion: .file())
     var acmeCaFile: String?
     @Option(
-        help: ArgumentHelp(
-            "IPv4 address at which the other nodes reach a server. Repeat it for each server, in the same order "
-                + "(default: the address that SSH uses).",
-            valueName: "addr"))
+        "IPv4 address at which the other nodes reach a server. Repeat it for each server, in the same order "
+            + "(default: the address that SSH uses).", valueName: "addr")
     var advertise: [String] = []
     @OptionGroup var ports: PortOptions
     @Option("Name of the context to save (default: the domain).", valueName: "name") var context: String?

@@ -23,9 +23,9 @@ struct DevClusterUp: AsyncParsableCommand {
     @Option(help: "Number of nodes, 1 to 20.") var nodes = 3
     @Option(help: ArgumentHelp("Container runtime: containerd or simulated.", valueName: "kind")) var runtime =
         "containerd"
-    @Option(help: ArgumentHelp("Name prefix for the network namespaces and interfaces.", valueName: "name"))
+    @Option("Name prefix for the network namespaces and interfaces.", valueName: "name")
     var prefix = "hivedev"
-    @Option(help: ArgumentHelp("First three octets of the nodes' IP addresses.", valueName: "numbers"))
+    @Option("First three octets of the nodes' IP addresses.", valueName: "numbers")
     var network = "10.209.0"
     @Flag(help: "Encrypt container traffic between nodes, like `cluster init --encrypt`.") var encrypt = false
     @OptionGroup var options: DevClusterOptions

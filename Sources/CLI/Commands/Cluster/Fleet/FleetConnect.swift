@@ -32,7 +32,7 @@ struct FleetConnect: AsyncParsableCommand {
     @Argument(help: "URL of the hub. It must be https://, except for a loopback address.") var url: String
     @Option(help: "Name of this cluster in the hub.") var name: String
     @Flag(help: "Read the hub's token for this cluster from standard input.") var tokenStdin = false
-    @Option(help: ArgumentHelp("Read that token from a file.", valueName: "file"), completion: .file())
+    @Option("Read that token from a file.", valueName: "file", completion: .file())
     var tokenFile: String?
     @Option(help: "Role that the hub's commands run with.") var role: Role = .viewer
     @Option("Limit the hub to this namespace.", valueName: "ns") var namespace: String?

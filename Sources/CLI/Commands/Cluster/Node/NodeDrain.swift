@@ -33,7 +33,7 @@ struct NodeDrain: AsyncParsableCommand {
     )
     var moveVolumes = false
     @Flag(help: "Do not wait for the tasks to move.") var noWait = false
-    @Option(help: ArgumentHelp("Maximum time to wait for the tasks to move.", valueName: "time")) var timeout = "10m"
+    @Option("Maximum time to wait for the tasks to move.", valueName: "time") var timeout = "10m"
     @OptionGroup var global: GlobalOptions
     @OptionGroup var dry: DryRunOption
 

@@ -34,11 +34,10 @@ package struct ClusterUpgrade: AsyncParsableCommand {
             valueName: "hex"))
     var checksums: [String] = []
     @Option(
-        help: ArgumentHelp(
-            "Public key that must have signed the release (HIVEMIND_RELEASE_KEY; default: the installed one).",
-            valueName: "file"), completion: .file())
+        "Public key that must have signed the release (HIVEMIND_RELEASE_KEY; default: the installed one).",
+        valueName: "file", completion: .file())
     var key: String?
-    @Option(help: ArgumentHelp("Time for each new daemon to become healthy.", valueName: "duration"))
+    @Option("Time for each new daemon to become healthy.", valueName: "duration")
     var timeout: String = "30s"
     @Flag(help: "Test the package on every node, without upgrading.")
     var dryRun: Bool = false

@@ -17,13 +17,11 @@ struct JobLogs: AsyncParsableCommand {
         examples: "job logs migrate --tail 100")
 
     @OptionGroup var job: NameArgument
-    @Option(
-        name: [.customShort("n"), .long],
-        help: ArgumentHelp("Number of lines to show from the end of each copy's log, or `all`.", valueName: "lines"))
+    @Option("Number of lines to show from the end of each copy's log, or `all`.", valueName: "lines", short: "n")
     var tail: TailCount?
-    @Flag(name: [.customShort("f"), .long], help: "Follow the log output until the job finishes.")
+    @Flag("Follow the log output until the job finishes.", short: "f")
     var follow = false
-    @Flag(name: [.customShort("t"), .long], help: "Show timestamps.")
+    @Flag("Show timestamps.", short: "t")
     var timestamps = false
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption

@@ -10,11 +10,10 @@ internal import Parse
 /// What a job has beside what runs.
 struct JobOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            "Copy the image, environment variables, secrets, volumes and networks of this app. Other flags change "
-                + "the copy, as in `app update`.", valueName: "app[/service]"), completion: .custom(completeAppNames))
+        "Copy the image, environment variables, secrets, volumes and networks of this app. Other flags change "
+            + "the copy, as in `app update`.", valueName: "app[/service]", completion: .custom(completeAppNames))
     var from: String?
-    @Option(help: ArgumentHelp("Number of times to retry a failed job, 0 to 100.", valueName: "n"))
+    @Option("Number of times to retry a failed job, 0 to 100.", valueName: "n")
     var retries: Int = 0
     @Option(
         "Delay before the first retry (default: 10s); it doubles with each retry, up to an hour.", valueName: "duration"
@@ -22,15 +21,13 @@ struct JobOptions: ParsableArguments {
     var retryPause: String?
     @Option("Fail the job if it runs longer than this.", valueName: "duration") var deadline: String?
     @Option("Number of copies to run at the same time (default: all --replicas).", valueName: "n") var parallel: Int?
-    @Option(help: ArgumentHelp("Queue priority, -100 to 100; higher starts first.", valueName: "n"))
+    @Option("Queue priority, -100 to 100; higher starts first.", valueName: "n")
     var priority: Int = 0
     @Flag(help: "If no GPU or other device is free, stop replicas of a served model and use theirs until the job ends.")
     var borrow = false
     @Option(
-        help: ArgumentHelp(
-            "File in the container whose last line reports the job's progress, as a percentage and a description, "
-                + "such as `42 loading`.", valueName: "path")
-    )
+        "File in the container whose last line reports the job's progress, as a percentage and a description, "
+            + "such as `42 loading`.", valueName: "path")
     var progressFile: String?
     @OptionGroup var parameters: ParameterOption
 

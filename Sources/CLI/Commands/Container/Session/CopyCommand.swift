@@ -24,7 +24,7 @@ package struct CopyCommand: AsyncParsableCommand {
             """,
         examples: "cp db:/var/lib/dump.sql .", "cp site/. web.1:/usr/share/nginx/html", "cp web:/etc/nginx - | tar -t")
 
-    @Flag(name: [.customShort("a"), .long], help: "Preserve the owner and group of the files.")
+    @Flag("Preserve the owner and group of the files.", short: "a")
     var archive = false
     @OptionGroup package var global: GlobalOptions
     @OptionGroup package var scope: NamespaceOption

@@ -19,22 +19,19 @@ package struct ExecCommand: AsyncParsableCommand {
         examples: "exec web -- ls -l /srv", "exec -it db.1 -- psql -U postgres",
         "exec -i db -- psql -U postgres < dump.sql")
 
-    @Flag(name: [.customShort("i"), .long], help: "Pass standard input to the command.")
+    @Flag("Pass standard input to the command.", short: "i")
     var interactive = false
-    @Flag(name: [.customShort("t"), .long], help: "Allocate a terminal (TTY).")
+    @Flag("Allocate a terminal (TTY).", short: "t")
     var tty = false
-    @Flag(name: [.customShort("d"), .long], help: "Run the command in the background, without input or output.")
+    @Flag("Run the command in the background, without input or output.", short: "d")
     var detach = false
     @Option(
-        name: [.customShort("e"), .long],
-        help: ArgumentHelp(
-            "Set an environment variable; NAME alone uses your shell's value; repeatable.", valueName: "name[=value]"))
+        "Set an environment variable; NAME alone uses your shell's value; repeatable.", valueName: "name[=value]",
+        short: "e")
     var env: [String] = []
-    @Option(
-        name: [.customShort("u"), .long], help: ArgumentHelp("User to run the command as.", valueName: "user[:group]"))
+    @Option("User to run the command as.", valueName: "user[:group]", short: "u")
     var user: String?
-    @Option(
-        name: [.customShort("w"), .long], help: ArgumentHelp("Working directory in the container.", valueName: "path"))
+    @Option("Working directory in the container.", valueName: "path", short: "w")
     var workdir: String?
     /// Of `docker compose exec`, which gives a program the input, and a terminal where there is one, unless told not to.
     @Flag(name: [.customShort("T"), .customLong("no-tty"), .customLong("no-TTY")], help: .hidden) var noTerminal = false

@@ -22,7 +22,7 @@ package struct PortForwardCommand: AsyncParsableCommand {
         help: ArgumentHelp("Local port and container port; `:80` picks a free local port.", valueName: "[[local]:]port")
     )
     var ports: [String]
-    @Option(help: ArgumentHelp("Local address to listen on.", valueName: "address"))
+    @Option("Local address to listen on.", valueName: "address")
     package var address: String = "127.0.0.1"
     @OptionGroup package var global: GlobalOptions
     @OptionGroup package var scope: NamespaceOption

@@ -22,9 +22,9 @@ package struct RunCommand: AsyncParsableCommand {
 
     @Flag(name: .customLong("rm"), help: "Remove the container and its app when the container exits.")
     var isRemoved = false
-    @Flag(name: [.customShort("i"), .long], help: "Pass standard input to the container.")
+    @Flag("Pass standard input to the container.", short: "i")
     var interactive = false
-    @Flag(name: [.customShort("t"), .long], help: "Allocate a terminal (TTY).")
+    @Flag("Allocate a terminal (TTY).", short: "t")
     var tty = false
     @Option(help: "Name of the app to create (default: generated from the image name).")
     package var name: String?

@@ -18,8 +18,7 @@ package struct ShellCommand: AsyncParsableCommand {
 
     @Argument(help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.", completion: .custom(completeTargets))
     var target: String
-    @Option(
-        name: [.customShort("u"), .long], help: ArgumentHelp("User to run the shell as.", valueName: "user[:group]"))
+    @Option("User to run the shell as.", valueName: "user[:group]", short: "u")
     var user: String?
     @OptionGroup package var global: GlobalOptions
     @OptionGroup package var scope: NamespaceOption

@@ -13,17 +13,13 @@ struct MailOptions: ParsableArguments {
     @Option("Sender's email address.", valueName: "address") var from: String?
     @Option("SMTP server (default port: 587).", valueName: "host:port") var smtp: String?
     @Option("User name for the SMTP server.", valueName: "name") var user: String?
-    @Option(
-        help: ArgumentHelp("File with the SMTP password, or - for standard input.", valueName: "path"),
-        completion: .file())
+    @Option("File with the SMTP password, or - for standard input.", valueName: "path", completion: .file())
     var passwordFile: String?
     @Flag(help: "Read the SMTP password from standard input.")
     var passwordStdin: Bool = false
     @Option(
-        help: ArgumentHelp(
-            "SMTP encryption: starttls, tls or none, which sends mail unencrypted (default: tls on port 465, "
-                + "otherwise starttls).",
-            valueName: "kind"))
+        "SMTP encryption: starttls, tls or none, which sends mail unencrypted (default: tls on port 465, "
+            + "otherwise starttls).", valueName: "kind")
     var tls: MailTarget.Encryption?
 
     mutating func validate() throws {

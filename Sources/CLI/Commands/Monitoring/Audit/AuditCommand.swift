@@ -27,9 +27,7 @@ struct AuditList: WatchableVerb {
         examples: "audit ls --since 24h")
 
     @Option("Show entries since this time: 10m, 2h or an RFC 3339 time.", valueName: "time") var since: String?
-    @Option(
-        name: [.customShort("n"), .long],
-        help: ArgumentHelp("Show at most this many of the most recent entries.", valueName: "n"))
+    @Option("Show at most this many of the most recent entries.", valueName: "n", short: "n")
     var limit: Int = 200
     @OptionGroup var watch: WatchOption
     @OptionGroup var global: GlobalOptions

@@ -31,7 +31,7 @@ struct ComplianceReportCommand: AsyncParsableCommand {
 
     private static let shownPerCheck: Int = 5
 
-    @Option(help: ArgumentHelp("Also write the report to this HTML file.", valueName: "file"), completion: .file())
+    @Option("Also write the report to this HTML file.", valueName: "file", completion: .file())
     var html: String?
     @Option(help: "Format of the report on standard output (default: text, or as -o sets it).")
     var format: Format?

@@ -42,11 +42,8 @@ struct LogTargetAdd: AsyncParsableCommand {
         help: ArgumentHelp("Forward only the logs of this namespace (repeatable).", valueName: "name"))
     var namespaces: [String] = []
     @Option(
-        help: ArgumentHelp(
-            "File with HTTP headers to send, such as a token or tenant, one `Name: value` per line; - for standard "
-                + "input.",
-            valueName: "path"),
-        completion: .file())
+        "File with HTTP headers to send, such as a token or tenant, one `Name: value` per line; - for standard "
+            + "input.", valueName: "path", completion: .file())
     var headersFile: String?
     @Flag(help: "Read the headers from standard input.")
     var headersStdin: Bool = false

@@ -37,7 +37,7 @@ package struct RouteAdd: AsyncParsableCommand {
 
     @OptionGroup package var target: RouteArgument
     @Option(
-        help: ArgumentHelp("App that receives the requests (default: the route's current app).", valueName: "name"),
+        "App that receives the requests (default: the route's current app).", valueName: "name",
         completion: .custom(completeAppNames))
     package var app: String?
     @Option("Service that receives the requests (default: the service with the app's name).", valueName: "name")

@@ -26,11 +26,9 @@ struct RouteLogs: AsyncParsableCommand {
             "Domain to show, with an optional path prefix (default: all routes).", valueName: "domain[/path]"),
         completion: .custom(completeNames))
     var route: String?
-    @Flag(name: [.customShort("f"), .long], help: "Follow the log and show new requests as they finish.")
+    @Flag("Follow the log and show new requests as they finish.", short: "f")
     var follow = false
-    @Option(
-        name: [.customShort("n"), .long],
-        help: ArgumentHelp("Number of recent requests to show, or `all`.", valueName: "lines"))
+    @Option("Number of recent requests to show, or `all`.", valueName: "lines", short: "n")
     var tail: TailCount?
     @Option("Show requests since this time: 10m, 2h or an RFC 3339 timestamp.", valueName: "when") var since: String?
     @Option("Show requests before this time: 10m, 2h or an RFC 3339 timestamp.", valueName: "when") var until: String?

@@ -8,7 +8,7 @@ internal import Parse
 
 struct CertificateWaiting: ParsableArguments {
     @Flag(help: "Do not wait for the nodes to get their new certificates.") var noWait = false
-    @Option(help: ArgumentHelp("Maximum time to wait for the new certificates.", valueName: "time")) var timeout = "2m"
+    @Option("Maximum time to wait for the new certificates.", valueName: "time") var timeout = "2m"
 
     func end(on terminal: Terminal) throws -> Duration {
         terminal.elapsed() + .milliseconds(try DurationParser.milliseconds(timeout, flag: "--timeout"))

@@ -25,9 +25,7 @@ struct ConfigSet: AsyncParsableCommand {
     @OptionGroup var config: NameArgument
     @Argument(help: "Contents of the config, or - to read them from standard input.")
     var value: String?
-    @Option(
-        name: [.customShort("f"), .long], help: ArgumentHelp("Read the contents from a file.", valueName: "path"),
-        completion: .file())
+    @Option("Read the contents from a file.", valueName: "path", short: "f", completion: .file())
     var file: String?
     @Option("Update the config only if its version ID still has this value (see `config ls`).", valueName: "version")
     var ifVersion: UInt64?

@@ -65,16 +65,13 @@ struct DatabaseBackup: AsyncParsableCommand {
 }
 
 struct RepositoryOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Secret that contains the bucket's access keys.", valueName: "secret")) var credentials:
-        String?
+    @Option("Secret that contains the bucket's access keys.", valueName: "secret") var credentials: String?
     @Option(
         "URL of an S3-compatible service (default: the one that the cluster knows for the bucket, or Amazon S3).",
         valueName: "URL")
     var endpoint: String?
     @Option(help: "Region of the bucket (default: us-east-1).") var region: String?
-    @Option(
-        help: ArgumentHelp("CA certificate of the endpoint, if it is not a public one.", valueName: "file"),
-        completion: .file())
+    @Option("CA certificate of the endpoint, if it is not a public one.", valueName: "file", completion: .file())
     var caFile: String?
 
     /// Nil for the database's current repository.

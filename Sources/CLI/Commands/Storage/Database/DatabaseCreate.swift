@@ -30,9 +30,7 @@ struct DatabaseCreate: AsyncParsableCommand {
     @Option(help: "Name of the SQL database (default: the user's name).") var database: String?
     @Option(help: ArgumentHelp("Set a PostgreSQL parameter; repeatable.", valueName: "name=value")) var set: [String] =
         []
-    @Option(
-        name: [.customShort("p"), .long],
-        help: ArgumentHelp("Publish the primary on every node.", valueName: "[address:]host:5432"))
+    @Option("Publish the primary on every node.", valueName: "[address:]host:5432", short: "p")
     var port: String?
     @Option("Memory limit of each replica.", valueName: "size") var memory: String?
     @Option("CPU limit of each replica.", valueName: "cores") var cpu: String?

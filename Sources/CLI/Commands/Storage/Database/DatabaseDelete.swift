@@ -18,7 +18,7 @@ struct DatabaseDelete: AsyncParsableCommand {
         examples: "database rm db --volumes --yes")
 
     @OptionGroup var name: NameArgument
-    @Flag(name: [.customShort("v"), .long], help: "Also delete its volumes with all data, and its secrets.")
+    @Flag("Also delete its volumes with all data, and its secrets.", short: "v")
     var volumes: Bool = false
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false
     @OptionGroup var wait: WaitOptions

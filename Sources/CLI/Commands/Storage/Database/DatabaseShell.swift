@@ -17,8 +17,7 @@ struct DatabaseShell: AsyncParsableCommand {
         "database shell db < script.sql")
 
     @OptionGroup var name: NameArgument
-    @Option(
-        name: [.customShort("c"), .long], help: ArgumentHelp("Run this SQL and exit; repeatable.", valueName: "sql"))
+    @Option("Run this SQL and exit; repeatable.", valueName: "sql", short: "c")
     var command: [String] = []
     @Option(help: "Connect to this replica (name, number or node) instead.") var replica: String?
     @OptionGroup var global: GlobalOptions

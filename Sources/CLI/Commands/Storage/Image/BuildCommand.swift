@@ -18,14 +18,10 @@ package struct BuildCommand: AsyncParsableCommand {
             """,
         examples: "build -t shop:1.4 .", "build -t shop:1.4 -f docker/Dockerfile --build-arg VERSION=1.4 .")
 
-    @Option(
-        name: [.customShort("t"), .long],
-        help: ArgumentHelp(
-            "Name and tag of the image (default: the directory's name). Repeatable.", valueName: "name:tag"))
+    @Option("Name and tag of the image (default: the directory's name). Repeatable.", valueName: "name:tag", short: "t")
     var tag: [String] = []
     @Option(
-        name: [.customShort("f"), .long],
-        help: ArgumentHelp("Path of the Dockerfile (default: Dockerfile in the build context).", valueName: "path"),
+        "Path of the Dockerfile (default: Dockerfile in the build context).", valueName: "path", short: "f",
         completion: .file())
     package var file: String?
     @Option("Set a build argument (ARG in the Dockerfile). Repeatable.", valueName: "name[=value]")

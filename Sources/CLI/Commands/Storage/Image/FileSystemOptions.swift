@@ -10,13 +10,10 @@ internal import Projects
 /// For an image that is made of a root file system, as `docker import` has them.
 struct FileSystemOptions: ParsableArguments {
     @Option(
-        name: [.customShort("c"), .long],
-        help: ArgumentHelp(
-            "Apply a Dockerfile instruction to the image, such as USER www-data. Repeatable.", valueName: "line"))
+        "Apply a Dockerfile instruction to the image, such as USER www-data. Repeatable.", valueName: "line", short: "c"
+    )
     var change: [String] = []
-    @Option(
-        name: [.customShort("m"), .long],
-        help: ArgumentHelp("Comment to record in the image's history.", valueName: "text"))
+    @Option("Comment to record in the image's history.", valueName: "text", short: "m")
     var message: String?
     @Option("Platform of the image (default: this machine's platform).", valueName: "os/arch") var platform: String?
 

@@ -18,14 +18,10 @@ struct ImageLogin: AsyncParsableCommand {
         examples: "registry login -u anna", "registry login registry.example:5000 -u ci --password-stdin <token")
 
     @OptionGroup var argument: RegistryArgument
-    @Option(
-        name: [.customShort("u"), .long],
-        help: ArgumentHelp(
-            "User name. Use the literal <token> if the password is an identity token.", valueName: "user"))
+    @Option("User name. Use the literal <token> if the password is an identity token.", valueName: "user", short: "u")
     var username: String?
     @Flag(help: "Read the password or access token from standard input.") var passwordStdin = false
-    @Option(
-        help: ArgumentHelp("Read the password or access token from a file.", valueName: "file"), completion: .file())
+    @Option("Read the password or access token from a file.", valueName: "file", completion: .file())
     var passwordFile: String?
     /// As Docker takes it.
     @Option(name: [.customShort("p"), .long], help: .hidden) var password: String?

@@ -18,9 +18,7 @@ struct ImageSave: AsyncParsableCommand {
         "image save app:1.2 | docker load")
 
     @Argument(help: "Names of the images to save.", completion: .custom(completeNames)) var images: [String]
-    @Option(
-        name: [.customShort("o"), .long],
-        help: ArgumentHelp("File to write, or - for standard output.", valueName: "file"), completion: .file())
+    @Option("File to write, or - for standard output.", valueName: "file", short: "o", completion: .file())
     var output = "-"
     @Flag(help: "Overwrite the file if it exists.") var force = false
     @OptionGroup var connection: ConnectionOptions

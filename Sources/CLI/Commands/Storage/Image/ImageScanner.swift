@@ -45,9 +45,7 @@ struct ImageScannerSet: AsyncParsableCommand {
     @Option("Lowest severity that raises an alert (default: high).", valueName: "severity") var alertOn: String?
     @Option("Timeout of one scan (default: 10m).", valueName: "duration") var timeout: String?
     @Option("Memory limit of the scanner (default: 2g).", valueName: "size") var memory: String?
-    @Option(
-        name: [.customShort("e"), .long],
-        help: ArgumentHelp("Environment variable of the scanner; replaces the earlier ones.", valueName: "NAME=VALUE"))
+    @Option("Environment variable of the scanner; replaces the earlier ones.", valueName: "NAME=VALUE", short: "e")
     var env: [String] = []
     @Flag(help: "Turn scanning off and delete its results. Policies then treat every image as not scanned.")
     var off: Bool = false

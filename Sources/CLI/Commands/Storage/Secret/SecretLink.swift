@@ -37,13 +37,11 @@ struct SecretLink: AsyncParsableCommand {
     var storeAddress: String?
     @Option("Namespace in Vault (VAULT_NAMESPACE); admin in HCP Vault.", valueName: "name") var vaultNamespace: String?
     @Option("AWS region (AWS_REGION).", valueName: "name") var region: String?
-    @Option(
-        help: ArgumentHelp("File with the store's credentials; - for standard input.", valueName: "path"),
-        completion: .file())
+    @Option("File with the store's credentials; - for standard input.", valueName: "path", completion: .file())
     var credentialsFile: String?
     @Flag(help: "Read the store's credentials from standard input.")
     var credentialsStdin: Bool = false
-    @Option(help: ArgumentHelp("PEM file with the store's CA certificate.", valueName: "path"), completion: .file())
+    @Option("PEM file with the store's CA certificate.", valueName: "path", completion: .file())
     var caFile: String?
     @Option("Time between two refreshes (default: 5m).", valueName: "duration") var every: String?
     @Flag(help: "Stop refreshing one or more secrets, and keep their values.") var off: Bool = false

@@ -33,14 +33,11 @@ struct SecretSet: AsyncParsableCommand {
     @OptionGroup var secret: NameArgument
     /// To refuse it without repeating it.
     @Argument(help: .hidden) var value: [String] = []
-    @Option(
-        name: [.customShort("f"), .long], help: ArgumentHelp("Read the value from a file.", valueName: "path"),
-        completion: .file())
+    @Option("Read the value from a file.", valueName: "path", short: "f", completion: .file())
     var file: String?
     @Option(
-        help: ArgumentHelp(
-            "Use the output of a shell command as the value. The command runs on this machine and must finish "
-                + "within a minute.", valueName: "command"))
+        "Use the output of a shell command as the value. The command runs on this machine and must finish "
+            + "within a minute.", valueName: "command")
     var fromCommand: String?
 
     @Flag(help: "Read lines of NAME:PASSWORD, and store them with hashed passwords for `route create --users`.")

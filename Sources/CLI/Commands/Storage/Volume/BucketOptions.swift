@@ -11,10 +11,8 @@ struct BucketOptions: ParsableArguments {
     @Option("Secret that contains the bucket's access keys or the restic repository's password.", valueName: "secret")
     var credentials: String?
     @Option(
-        help: ArgumentHelp(
-            "URL of an S3-compatible service such as MinIO, Ceph, R2 or B2 (default: Amazon S3). Use {bucket} if the "
-                + "host name includes the bucket.",
-            valueName: "URL"))
+        "URL of an S3-compatible service such as MinIO, Ceph, R2 or B2 (default: Amazon S3). Use {bucket} if the "
+            + "host name includes the bucket.", valueName: "URL")
     var endpoint: String?
     @Option(help: "Region of the bucket (default: us-east-1).")
     var region: String?

@@ -29,9 +29,8 @@ struct VolumeRestore: AsyncParsableCommand {
     @Argument(help: "Tar file to restore, or - for standard input.", completion: .file())
     var file: String?
     @Option(
-        help: ArgumentHelp(
-            "Backup to restore instead of a file: `latest`, a backup target, or a backup listed by `volume backup "
-                + "ls`.", valueName: "backup"))
+        "Backup to restore instead of a file: `latest`, a backup target, or a backup listed by `volume backup "
+            + "ls`.", valueName: "backup")
     var from: String?
     @Option(help: "Node to restore to, if the volume is lost or new.")
     var node: String?

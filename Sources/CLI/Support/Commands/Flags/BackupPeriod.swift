@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
 internal import ArgumentParser
+internal import Console
 internal import Model
 internal import Parse
 
 /// `--every`, `--schedule` and `--off` of backups that run on a cron schedule.
 package struct BackupPeriod: ParsableArguments {
-    @Option(
-        help: ArgumentHelp("Back up on a cron schedule (minute, hour, day, month, weekday).", valueName: "0 3 * * *"))
+    @Option("Back up on a cron schedule (minute, hour, day, month, weekday).", valueName: "0 3 * * *")
     var schedule: String?
-    @Option(
-        help: ArgumentHelp(
-            "Back up at this interval, such as 15m, 6h, 24h or 7d, counted from midnight.", valueName: "duration"))
+    @Option("Back up at this interval, such as 15m, 6h, 24h or 7d, counted from midnight.", valueName: "duration")
     var every: String?
     @Flag(help: "Stop the scheduled backups. Existing backups are kept.")
     var off: Bool = false

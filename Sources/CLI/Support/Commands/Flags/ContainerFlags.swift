@@ -1,29 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
 package import ArgumentParser
+internal import Console
 package import Model
 internal import Parse
 
 /// Flags for what few containers need, by the names of `docker run`.
 package struct ContainerFlags: ParsableArguments {
-    @Option(
-        help: ArgumentHelp("Set a kernel parameter (sysctl) in the container; repeatable.", valueName: "name=value"))
+    @Option("Set a kernel parameter (sysctl) in the container; repeatable.", valueName: "name=value")
     var sysctl: [String] = []
 
-    @Option(
-        help: ArgumentHelp("Set a ulimit, -1 for unlimited; repeatable.", valueName: "name=soft[:hard]"))
+    @Option("Set a ulimit, -1 for unlimited; repeatable.", valueName: "name=soft[:hard]")
     var ulimit: [String] = []
 
     @Option(
-        help: ArgumentHelp(
-            "Add an entry to /etc/hosts; the address host-gateway means the node. Repeatable.",
-            valueName: "name:address"))
+        "Add an entry to /etc/hosts; the address host-gateway means the node. Repeatable.", valueName: "name:address")
     var addHost: [String] = []
 
-    @Option(help: ArgumentHelp("DNS server for names outside the cluster; repeatable.", valueName: "address"))
+    @Option("DNS server for names outside the cluster; repeatable.", valueName: "address")
     package var dns: [String] = []
 
-    @Option(help: ArgumentHelp("DNS search domain; repeatable.", valueName: "domain"))
+    @Option("DNS search domain; repeatable.", valueName: "domain")
     package var dnsSearch: [String] = []
 
     @Option(
@@ -31,8 +28,7 @@ package struct ContainerFlags: ParsableArguments {
         help: ArgumentHelp("DNS resolver option, such as ndots:2; repeatable.", valueName: "option"))
     package var dnsOption: [String] = []
 
-    @Option(
-        help: ArgumentHelp("Maximum size of each container's log; 0 stores none (default: 30m).", valueName: "size"))
+    @Option("Maximum size of each container's log; 0 stores none (default: 30m).", valueName: "size")
     package var logSize: String?
 
     /// Docker's way to say the same.
@@ -40,24 +36,19 @@ package struct ContainerFlags: ParsableArguments {
     @Option(help: .hidden) var logDriver: String?
 
     @Option(
-        help: ArgumentHelp(
-            "Add a host device, by path or by CDI name such as nvidia.com/gpu=all; repeatable.",
-            valueName: "path[:path[:rwm]]"))
+        "Add a host device, by path or by CDI name such as nvidia.com/gpu=all; repeatable.",
+        valueName: "path[:path[:rwm]]")
     var device: [String] = []
 
-    @Option(
-        help: ArgumentHelp(
-            "GPUs to reserve exclusively for each task: 1, all or device=0,2.", valueName: "gpus"))
+    @Option("GPUs to reserve exclusively for each task: 1, all or device=0,2.", valueName: "gpus")
     package var gpus: String?
 
     @Option(
-        help: ArgumentHelp(
-            "Reserve devices exclusively for each task, by CDI kind such as intel.com/npu=1; repeatable.",
-            valueName: "kind=devices")
-    )
+        "Reserve devices exclusively for each task, by CDI kind such as intel.com/npu=1; repeatable.",
+        valueName: "kind=devices")
     package var reserveDevice: [String] = []
 
-    @Option(help: ArgumentHelp("Add the container's user to an additional group; repeatable.", valueName: "group"))
+    @Option("Add the container's user to an additional group; repeatable.", valueName: "group")
     package var groupAdd: [String] = []
 
     @Flag(help: "Give the container all privileges and all devices of its node.")
@@ -81,15 +72,13 @@ package struct ContainerFlags: ParsableArguments {
     package var alias: [String] = []
 
     @Option(
-        help: ArgumentHelp(
-            "Start only after another service of the app has started, is healthy or has completed; repeatable.",
-            valueName: "service[:condition]"))
+        "Start only after another service of the app has started, is healthy or has completed; repeatable.",
+        valueName: "service[:condition]")
     package var dependsOn: [String] = []
 
     @Option(
-        help: ArgumentHelp(
-            "Give the containers access to the cluster API in their namespace, with the viewer or operator role.",
-            valueName: "role"))
+        "Give the containers access to the cluster API in their namespace, with the viewer or operator role.",
+        valueName: "role")
     package var identity: ContainerRole?
 
     package init() {}

@@ -1,41 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
 internal import ArgumentParser
+internal import Console
 package import Model
 internal import Parse
 
 /// The flags that say how a node finds out whether a task is well; named as Docker's.
 package struct HealthOptions: ParsableArguments {
-    @Option(
-        help: ArgumentHelp(
-            "Health check command to run in the container; exit code 0 means healthy.", valueName: "line"))
+    @Option("Health check command to run in the container; exit code 0 means healthy.", valueName: "line")
     var healthCmd: String?
 
     @Option(
-        help: ArgumentHelp(
-            "Health check by HTTP GET; status 200 to 399 means healthy. The port defaults to the first published "
-                + "port.",
-            valueName: "[:port]/path"))
+        "Health check by HTTP GET; status 200 to 399 means healthy. The port defaults to the first published "
+            + "port.", valueName: "[:port]/path")
     var healthHttp: String?
 
-    @Option(help: ArgumentHelp("Health check by TCP connection to this port.", valueName: "port"))
+    @Option("Health check by TCP connection to this port.", valueName: "port")
     var healthTcp: UInt16?
 
-    @Option(help: ArgumentHelp("Time between health checks (default: 10s).", valueName: "duration"))
+    @Option("Time between health checks (default: 10s).", valueName: "duration")
     var healthInterval: String?
 
-    @Option(help: ArgumentHelp("Timeout of one health check (default: 5s).", valueName: "duration"))
+    @Option("Timeout of one health check (default: 5s).", valueName: "duration")
     var healthTimeout: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Consecutive failed health checks before the container is replaced (default: 3).", valueName: "n"))
+    @Option("Consecutive failed health checks before the container is replaced (default: 3).", valueName: "n")
     var healthRetries: Int?
 
     @Option(
-        help: ArgumentHelp(
-            "Time for a new container to become healthy (default: 1m, or 0s if an interval or retries are set).",
-            valueName: "duration"))
+        "Time for a new container to become healthy (default: 1m, or 0s if an interval or retries are set).",
+        valueName: "duration")
     var healthStartPeriod: String?
 
     @Flag(help: "Disable the image's health check.")

@@ -1,69 +1,55 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
 package import ArgumentParser
+internal import Console
 package import Model
 internal import Parse
 
 /// The flags that say how a release comes in; named as those of `docker service update`.
 package struct UpdateOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            "Deploy to only this many replicas, as a canary, until you run `hivemind rollout promote` or `abort`.",
-            valueName: "10%|n"))
+        "Deploy to only this many replicas, as a canary, until you run `hivemind rollout promote` or `abort`.",
+        valueName: "10%|n")
     package var canary: String?
 
-    @Option(help: ArgumentHelp("Number of replicas to replace at a time, 0 for all (default: 1).", valueName: "n"))
+    @Option("Number of replicas to replace at a time, 0 for all (default: 1).", valueName: "n")
     var updateParallelism: Int?
 
-    @Option(
-        help: ArgumentHelp(
-            "Delay between updating one batch of replicas and the next (default: 0s).", valueName: "duration"))
+    @Option("Delay between updating one batch of replicas and the next (default: 0s).", valueName: "duration")
     var updateDelay: String?
 
     @Option(
-        help: ArgumentHelp(
-            "Update order: start-first or stop-first (default: start-first, but stop-first for a service that writes "
-                + "to a volume or uses a host port or device).",
-            valueName: "order"))
+        "Update order: start-first or stop-first (default: start-first, but stop-first for a service that writes "
+            + "to a volume or uses a host port or device).", valueName: "order")
     var updateOrder: UpdateRules.Order?
 
-    @Option(
-        help: ArgumentHelp(
-            "Action when a new task fails: rollback, pause or continue (default: rollback).", valueName: "action"))
+    @Option("Action when a new task fails: rollback, pause or continue (default: rollback).", valueName: "action")
     var updateFailureAction: UpdateRules.FailureAction?
 
     @Option(
-        help: ArgumentHelp(
-            "Time that a new task must run without failing before the rollout continues (default: 1500ms).",
-            valueName: "duration"))
+        "Time that a new task must run without failing before the rollout continues (default: 1500ms).",
+        valueName: "duration")
     var updateMonitor: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Fraction of replicas that may fail before the rollout counts as failed (default: 0).", valueName: "0.1"))
+    @Option("Fraction of replicas that may fail before the rollout counts as failed (default: 0).", valueName: "0.1")
     var updateMaxFailureRatio: Double?
 
     @Option(
-        help: ArgumentHelp(
-            "Rollout strategy: rolling (default), or blue-green, which starts all new tasks next to the old ones and "
-                + "then switches all traffic in one step.",
-            valueName: "mode"))
+        "Rollout strategy: rolling (default), or blue-green, which starts all new tasks next to the old ones and "
+            + "then switches all traffic in one step.", valueName: "mode")
     var updateMode: UpdateRules.Mode?
 
     @Option(
-        help: ArgumentHelp(
-            "Time to keep the old tasks running after a blue-green switch, for instant rollback (default: 5m).",
-            valueName: "duration"))
+        "Time to keep the old tasks running after a blue-green switch, for instant rollback (default: 5m).",
+        valueName: "duration")
     var keepOld: String?
 
     @Option(
-        help: ArgumentHelp(
-            "Run a command, such as a migration, once in a container of the new image before the release starts; if "
-                + "it fails, the release fails.",
-            valueName: "command"))
+        "Run a command, such as a migration, once in a container of the new image before the release starts; if "
+            + "it fails, the release fails.", valueName: "command")
     package var beforeRelease: String?
 
-    @Option(help: ArgumentHelp("Timeout of the --before-release command (default: 10m).", valueName: "duration"))
+    @Option("Timeout of the --before-release command (default: 10m).", valueName: "duration")
     var beforeReleaseTimeout: String?
 
     package init() {}

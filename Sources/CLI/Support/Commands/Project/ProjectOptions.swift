@@ -20,9 +20,7 @@ extension ArgumentHelp {
 /// Which Compose file is meant, in the words of `docker compose`.
 package struct ProjectOptions: ParsableArguments {
     @Option(
-        name: [.customShort("f"), .long],
-        help: ArgumentHelp(
-            "Compose file, or - for standard input; later files override earlier ones.", valueName: "file"),
+        "Compose file, or - for standard input; later files override earlier ones.", valueName: "file", short: "f",
         completion: .file(extensions: ["yaml", "yml"]))
     package var file: [String] = []
 

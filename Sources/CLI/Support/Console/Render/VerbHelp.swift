@@ -22,13 +22,41 @@ extension CommandConfiguration {
     }
 }
 
+/// The property's long name, after the one-letter name if there is one.
+private func optionNames(_ short: Character?) -> NameSpecification {
+    guard let short else { return .long }
+    return [.customShort(short), .long]
+}
+
 extension Option {
-    package init<Element: ExpressibleByArgument>(_ help: String, valueName: String) where Value == Element? {
-        self.init(help: ArgumentHelp(help, valueName: valueName))
+    package init<Element: ExpressibleByArgument>(
+        _ help: String, valueName: String, short: Character? = nil, completion: CompletionKind? = nil
+    ) where Value == Element? {
+        self.init(name: optionNames(short), help: ArgumentHelp(help, valueName: valueName), completion: completion)
     }
 
-    package init(wrappedValue: [String], _ help: String, valueName: String) where Value == [String] {
-        self.init(wrappedValue: wrappedValue, help: ArgumentHelp(help, valueName: valueName))
+    package init(
+        wrappedValue: [String], _ help: String, valueName: String, short: Character? = nil,
+        completion: CompletionKind? = nil
+    ) where Value == [String] {
+        self.init(
+            wrappedValue: wrappedValue, name: optionNames(short), help: ArgumentHelp(help, valueName: valueName),
+            completion: completion)
+    }
+
+    package init(
+        wrappedValue: Value, _ help: String, valueName: String, short: Character? = nil,
+        completion: CompletionKind? = nil
+    ) where Value: ExpressibleByArgument {
+        self.init(
+            wrappedValue: wrappedValue, name: optionNames(short), help: ArgumentHelp(help, valueName: valueName),
+            completion: completion)
+    }
+}
+
+extension Flag where Value == Bool {
+    package init(wrappedValue: Bool, _ help: String, short: Character) {
+        self.init(wrappedValue: wrappedValue, name: optionNames(short), help: ArgumentHelp(help))
     }
 }
 

@@ -34,8 +34,7 @@ struct ImportDocker: AsyncParsableCommand {
     @Option(help: "Route a domain to the project's site; repeatable.") var domain: [String] = []
     @Flag(help: "Show the plan without copying or changing anything.") var dryRun: Bool = false
     @Flag(name: .yes, help: "Do not ask for confirmation.") var yes: Bool = false
-    @Option(help: ArgumentHelp("Time for an app to become healthy (default: 5m).", valueName: "duration")) var timeout:
-        String?
+    @Option("Time for an app to become healthy (default: 5m).", valueName: "duration") var timeout: String?
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption
 
