@@ -127,8 +127,8 @@ private struct Logs: ParsableCommand {
         commandName: "logs", abstract: "[internal] Show the log of a pod, or of all pods of an app.",
         discussion: "With --json it prints a list; with --follow, one object per line.")
     @Argument(help: targetHelp) var name: String
-    @Option(help: .init("Show only the last lines.", valueName: "n")) var tail: Int?
-    @Option(help: .init("Show only lines that are newer, such as 10m.", valueName: "duration")) var since: String?
+    @Option("Show only the last lines.", valueName: "n") var tail: Int?
+    @Option("Show only lines that are newer, such as 10m.", valueName: "duration") var since: String?
     @Flag(name: .shortAndLong, help: "Keep printing new lines.") var follow = false
     @Flag(help: "Print the time of each line.") var timestamps = false
     @OptionGroup var secrets: SecretsOption

@@ -25,7 +25,7 @@ public struct StatusCommand<Features: PlatformFeatures>: ParsableCommand {
     @Flag(help: "Exit with code 1 if a service or an app is not healthy.") var check = false
     @Option(name: .shortAndLong, help: .init("Namespace (HIVEMIND_NAMESPACE).", valueName: "name"))
     var namespace: String?
-    @Option(help: .init("How long to wait for all replies (default: it ends within 3 s).", valueName: "duration"))
+    @Option("How long to wait for all replies (default: it ends within 3 s).", valueName: "duration")
     var timeout: String?
     @OptionGroup var global: GlobalOptions
 

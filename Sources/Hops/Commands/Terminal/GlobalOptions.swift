@@ -11,10 +11,10 @@ public struct GlobalOptions: ParsableArguments, Sendable {
     private static let factory = Mutex<(@Sendable (Settings) throws -> any StoreClient)?>(nil)
 
     @Flag(help: "Print JSON.") public var json = false
-    @Option(help: .init("Project to use (HOPS_PROJECT).", valueName: "name")) public var project: String?
-    @Option(help: .init("Address of a feature store server (HOPS_HOST).", valueName: "url")) public var host: String?
-    @Option(help: .init("API key for the server (HOPS_API_KEY).", valueName: "key")) public var apiKey: String?
-    @Option(help: .init("Directory of a local store (HOPS_STORE, default ~/.hops/store).", valueName: "directory"))
+    @Option("Project to use (HOPS_PROJECT).", valueName: "name") public var project: String?
+    @Option("Address of a feature store server (HOPS_HOST).", valueName: "url") public var host: String?
+    @Option("API key for the server (HOPS_API_KEY).", valueName: "key") public var apiKey: String?
+    @Option("Directory of a local store (HOPS_STORE, default ~/.hops/store).", valueName: "directory")
     public var store: String?
 
     public init() {}
@@ -122,7 +122,7 @@ public struct Settings: Sendable {
 /// The arguments `NAME [--version N]`.
 public struct NameAndVersion: ParsableArguments, Sendable {
     @Argument(help: "Name.") public var name: String
-    @Option(help: .init("Version (default: the newest).", valueName: "n")) public var version: Int?
+    @Option("Version (default: the newest).", valueName: "n") public var version: Int?
 
     public init() {}
 

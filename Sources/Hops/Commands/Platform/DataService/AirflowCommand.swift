@@ -32,8 +32,8 @@ struct AirflowTrigger: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "trigger", abstract: "[internal] Start a run of a DAG.")
     @Argument(help: "ID of the DAG.") var dag: String
-    @Option(help: .init("Configuration of the run, as a JSON object.", valueName: "json")) var conf: String?
-    @Option(help: .init("ID for the run (default: Airflow chooses one).", valueName: "id")) var runId: String?
+    @Option("Configuration of the run, as a JSON object.", valueName: "json") var conf: String?
+    @Option("ID for the run (default: Airflow chooses one).", valueName: "id") var runId: String?
     @Flag(help: "Unpause the DAG if it is paused. Its schedule then starts, too.") var unpause = false
     @OptionGroup var options: RunOptions
     @OptionGroup var service: DataServiceOptions
@@ -68,7 +68,7 @@ struct AirflowStatus: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status", abstract: "[internal] Show the newest runs of a DAG, and the tasks of the newest.")
     @Argument(help: "ID of the DAG.") var dag: String
-    @Option(help: .init("Show only this run.", valueName: "id")) var runId: String?
+    @Option("Show only this run.", valueName: "id") var runId: String?
     @Option(help: .init("Number of runs.", valueName: "n")) var limit = 10
     @OptionGroup var options: RunOptions
     @OptionGroup var service: DataServiceOptions

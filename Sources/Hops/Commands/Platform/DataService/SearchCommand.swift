@@ -37,7 +37,7 @@ struct SearchQuery: ParsableCommand {
             """)
     @Argument(help: "Name or pattern of the index.") var index: String
     @Argument(help: "Query string, or a JSON body. With `aggs`, the aggregations are printed.") var query: String
-    @Option(help: .init("Number of hits, or `all` (default: the body's `size`, else 10).", valueName: "n"))
+    @Option("Number of hits, or `all` (default: the body's `size`, else 10).", valueName: "n")
     var limit: String?
     @OptionGroup var service: DataServiceOptions
 

@@ -105,8 +105,8 @@ struct DeploymentPredict: ParsableCommand {
             """)
     @Argument(help: "Name.") var name: String
     @Argument(help: "The request, instead of --data.") var request: String?
-    @Option(help: .init("The request: JSON, @FILE, or - for standard input.", valueName: "json")) var data: String?
-    @Option(help: .init("File whose first line is a key of the deployment.", valueName: "file")) var keyFile: String?
+    @Option("The request: JSON, @FILE, or - for standard input.", valueName: "json") var data: String?
+    @Option("File whose first line is a key of the deployment.", valueName: "file") var keyFile: String?
     @Flag(help: .private) var clientSession = false
     @OptionGroup var global: GlobalOptions
 

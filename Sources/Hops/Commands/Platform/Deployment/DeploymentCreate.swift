@@ -19,7 +19,7 @@ struct DeploymentCreate: ParsableCommand {
               hops deployment create delays --instances 3
             """)
     @Argument(help: "Name of the model, or NAME@ALIAS.") var model: String
-    @Option(help: .init("Version of the model (default: the newest).", valueName: "n")) var version: Int?
+    @Option("Version of the model (default: the newest).", valueName: "n") var version: Int?
     @Option(help: "Name of the deployment (default: the model's, without `_` and `-`).") var name: String?
     @Flag(help: "Only record the deployment; `hops deployment start` starts it.") var noStart = false
     @OptionGroup var options: DeploymentOptions
@@ -62,10 +62,9 @@ struct DeploymentUpdate: ParsableCommand {
               hops deployment update delays --version 2
             """)
     @Argument(help: "Name of the deployment.") var name: String
-    @Option(
-        help: .init("Model to serve; its newest version unless you give one or an alias.", valueName: "name[@alias]"))
+    @Option("Model to serve; its newest version unless you give one or an alias.", valueName: "name[@alias]")
     var model: String?
-    @Option(help: .init("Version of the model.", valueName: "n")) var version: Int?
+    @Option("Version of the model.", valueName: "n") var version: Int?
     @OptionGroup var options: DeploymentOptions
     @OptionGroup var waiting: Waiting
     @OptionGroup var global: GlobalOptions
@@ -85,25 +84,25 @@ struct DeploymentUpdate: ParsableCommand {
 }
 
 struct DeploymentOptions: ParsableArguments {
-    @Option(help: .init("Number of instances (default 1).", valueName: "n")) var instances: Int?
-    @Option(help: .init("Same as --instances.", valueName: "n")) var replicas: Int?
-    @Option(help: .init("Python file with a class Predictor or Predict; local, or in the model.", valueName: "file"))
+    @Option("Number of instances (default 1).", valueName: "n") var instances: Int?
+    @Option("Same as --instances.", valueName: "n") var replicas: Int?
+    @Option("Python file with a class Predictor or Predict; local, or in the model.", valueName: "file")
     var script: String?
-    @Option(help: .init("Python file with a class Transformer; local, or in the model.", valueName: "file"))
+    @Option("Python file with a class Transformer; local, or in the model.", valueName: "file")
     var transformer: String?
-    @Option(help: .init("Limits of each instance on a cluster.", valueName: "cpu=0.5,memory=1g,gpus=1"))
+    @Option("Limits of each instance on a cluster.", valueName: "cpu=0.5,memory=1g,gpus=1")
     var resources: [String] = []
     @Option(help: "Image with Python and the model's packages (default: a copy of this machine's Python).")
     var image: String?
-    @Option(help: .init("Python that runs the model (HOPS_PYTHON, default python3).", valueName: "path"))
+    @Option("Python that runs the model (HOPS_PYTHON, default python3).", valueName: "path")
     var python: String?
-    @Option(help: .init("Installed Python package to add to the default image; repeatable.", valueName: "name"))
+    @Option("Installed Python package to add to the default image; repeatable.", valueName: "name")
     var package: [String] = []
-    @Option(help: .init("Environment variable of the instances; repeatable.", valueName: "name=value"))
+    @Option("Environment variable of the instances; repeatable.", valueName: "name=value")
     var env: [String] = []
-    @Option(help: .init("Port to publish on every node, or to listen on locally; 0 for none.", valueName: "n"))
+    @Option("Port to publish on every node, or to listen on locally; 0 for none.", valueName: "n")
     var port: UInt16?
-    @Option(help: .init("Require one of this file's keys, one per line, for predictions.", valueName: "file"))
+    @Option("Require one of this file's keys, one per line, for predictions.", valueName: "file")
     var keyFile: String?
     @Flag(help: "Stop requiring a key for predictions.") var noKey = false
 

@@ -10,12 +10,11 @@ internal import HopsTerminal
 struct KafkaOptions: ParsableArguments {
     @OptionGroup var global: GlobalOptions
     @OptionGroup var service: ServiceOptions
-    @Option(
-        help: .init("PLAIN (default), SCRAM-SHA-256 or SCRAM-SHA-512 (HOPS_KAFKA_SASL_MECHANISM).", valueName: "name"))
+    @Option("PLAIN (default), SCRAM-SHA-256 or SCRAM-SHA-512 (HOPS_KAFKA_SASL_MECHANISM).", valueName: "name")
     var saslMechanism: String?
-    @Option(help: .init("CA certificates for TLS (HOPS_KAFKA_CA_FILE).", valueName: "file")) var caFile: String?
-    @Option(help: .init("Client certificate for TLS (HOPS_KAFKA_CERT_FILE).", valueName: "file")) var certFile: String?
-    @Option(help: .init("Key of the client certificate (HOPS_KAFKA_KEY_FILE).", valueName: "file")) var keyFile: String?
+    @Option("CA certificates for TLS (HOPS_KAFKA_CA_FILE).", valueName: "file") var caFile: String?
+    @Option("Client certificate for TLS (HOPS_KAFKA_CERT_FILE).", valueName: "file") var certFile: String?
+    @Option("Key of the client certificate (HOPS_KAFKA_KEY_FILE).", valueName: "file") var keyFile: String?
 
     /// Connects, and runs `body` while the port forwards are open.
     func withClient(_ body: (KafkaClient) throws -> Void) throws {

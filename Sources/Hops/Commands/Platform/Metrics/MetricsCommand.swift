@@ -28,7 +28,7 @@ private struct Query: ParsableCommand {
         commandName: "query", abstract: "[internal] Run a PromQL query.",
         discussion: "Without Prometheus, Hivemind answers NAME{label=\"x\"} and sum by (label) (NAME).")
     @Argument(help: "The query.") var promql: String
-    @Option(help: .init("Query this much history, such as 1h (default: the current values).", valueName: "duration"))
+    @Option("Query this much history, such as 1h (default: the current values).", valueName: "duration")
     var since: String?
     @OptionGroup var from: SourceOptions
     @OptionGroup var charts: ChartOption

@@ -11,7 +11,7 @@ struct RonDBGet: ParsableCommand {
         discussion: "The address is in HOPS_RDRS_URL, and the API key in HOPS_RDRS_TOKEN.")
     @Argument(help: "Name of the database.") var database: String
     @Argument(help: "Name of the table.") var table: String
-    @Option(help: .init("A column of the primary key and its value. Repeatable.", valueName: "key=value"))
+    @Option("A column of the primary key and its value. Repeatable.", valueName: "key=value")
     var entry: [String] = []
     @OptionGroup var service: DataServiceOptions
 

@@ -13,14 +13,12 @@ struct RonDBQuery: ParsableCommand {
         commandName: "query", abstract: "[internal] Run one SQL statement. It is read-only without --confirm.",
         discussion: "The online store has a table NAME_VERSION for each online feature group. It is always read-only.")
     @Argument(help: "The statement.") var sql: String
-    @Option(help: .init("Default database on the MySQL server.", valueName: "name")) var database: String?
+    @Option("Default database on the MySQL server.", valueName: "name") var database: String?
     @Flag(help: "Print CSV.") var csv = false
-    @Option(help: .init("Write the rows to a .csv or .json file.", valueName: "file")) var output: String?
+    @Option("Write the rows to a .csv or .json file.", valueName: "file") var output: String?
     @Flag(help: "Allow a statement that changes data or the server.") var confirm = false
     @Option(help: "Address of the service (default: find it; see `hops config services`).") var url: String?
-    @Option(
-        help: .init(
-            "Limit for the statement and its output, such as 5m (default: 30s without a row).", valueName: "duration"))
+    @Option("Limit for the statement and its output, such as 5m (default: 30s without a row).", valueName: "duration")
     var timeout: String?
     @OptionGroup var source: SourceOption
     @OptionGroup var global: GlobalOptions

@@ -24,24 +24,24 @@ public struct SetupCommand: ParsableCommand {
 
     @Option(help: "Online store (default: sqlite).") var online: StoreOptions.Online?
     @Flag(help: "Confirm that a change of --online loses online-only rows.") var discardOnlineOnly: Bool = false
-    @Option(help: .init("Number of read-only servers for online reads; needs Valkey.", valueName: "n"))
+    @Option("Number of read-only servers for online reads; needs Valkey.", valueName: "n")
     var readReplicas: Int?
-    @Option(help: .init("Image of Valkey (default: built from this machine's).", valueName: "image"))
+    @Option("Image of Valkey (default: built from this machine's).", valueName: "image")
     var valkeyImage: String?
-    @Option(help: .init("Python for transformation functions (HOPS_PYTHON, default python3).", valueName: "path"))
+    @Option("Python for transformation functions (HOPS_PYTHON, default python3).", valueName: "path")
     var python: String?
-    @Option(help: .init("Installed Python package to include besides pandas; repeatable.", valueName: "name"))
+    @Option("Installed Python package to include besides pandas; repeatable.", valueName: "name")
     var package: [String] = []
     @Flag(help: "Leave Python out of the image.") var noPython = false
-    @Option(help: .init("Publish the API and web UI on this port of every node.", valueName: "port")) var port: UInt16?
-    @Option(help: .init("Set an environment variable of the server; repeatable.", valueName: "name=value"))
+    @Option("Publish the API and web UI on this port of every node.", valueName: "port") var port: UInt16?
+    @Option("Set an environment variable of the server; repeatable.", valueName: "name=value")
     var env: [String] = []
-    @Option(help: .init("Volume, or path on the store's node, for file connectors.", valueName: "volume|/path"))
+    @Option("Volume, or path on the store's node, for file connectors.", valueName: "volume|/path")
     var fileRoot: String?
     @Flag(help: "Use a store that already runs, and change nothing on the cluster.") var connect = false
-    @Option(help: .init("Hivemind context (HIVEMIND_CONTEXT).", valueName: "name")) var context: String?
-    @Option(help: .init("Socket of a Hivemind node (HIVEMIND_SOCKET).", valueName: "path")) var socket: String?
-    @Option(help: .init("Namespace of the store (HIVEMIND_NAMESPACE).", valueName: "name")) var namespace: String?
+    @Option("Hivemind context (HIVEMIND_CONTEXT).", valueName: "name") var context: String?
+    @Option("Socket of a Hivemind node (HIVEMIND_SOCKET).", valueName: "path") var socket: String?
+    @Option("Namespace of the store (HIVEMIND_NAMESPACE).", valueName: "name") var namespace: String?
     @OptionGroup var global: GlobalOptions
 
     public init() {}

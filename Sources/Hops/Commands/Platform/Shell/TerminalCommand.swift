@@ -18,9 +18,9 @@ public struct TerminalCommand: ParsableCommand {
             `hops terminal -- COMMAND` runs a command instead, and exits with its exit code.
             """)
     @Option(help: "The container's role in its namespace.") var identity = Role.operator
-    @Option(help: .init("Environment variable to set; repeatable.", valueName: "name=value")) var env: [String] = []
-    @Option(help: .init("Secret to mount in /run/secrets; repeatable.", valueName: "name")) var secret: [String] = []
-    @Option(help: .init("Program of this machine to add; repeatable.", valueName: "name")) var program: [String] = []
+    @Option("Environment variable to set; repeatable.", valueName: "name=value") var env: [String] = []
+    @Option("Secret to mount in /run/secrets; repeatable.", valueName: "name") var secret: [String] = []
+    @Option("Program of this machine to add; repeatable.", valueName: "name") var program: [String] = []
     @OptionGroup var options: ClusterOptions
     @Argument(parsing: .postTerminator, help: "The command to run (default: bash).") var command: [String] = []
 

@@ -45,9 +45,9 @@ struct SparkLogsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "logs", abstract: "[internal] Print the logs of an application's driver and executors.")
     @Argument(help: .init("ID of the application; see `hops spark status --all`.", valueName: "app-id")) var id: String
-    @Option(help: .init("Print only the last lines of each log.", valueName: "n")) var tail: Int?
+    @Option("Print only the last lines of each log.", valueName: "n") var tail: Int?
     @Flag(help: "Print only the driver's log.") var driver = false
-    @Option(help: .init("Print only this executor's log; repeatable.", valueName: "id")) var executor: [String] = []
+    @Option("Print only this executor's log; repeatable.", valueName: "id") var executor: [String] = []
     @OptionGroup var secrets: SecretsOption
     @OptionGroup var service: DataServiceOptions
 
@@ -72,7 +72,7 @@ struct SparkHistoryCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "history", abstract: "[internal] List past applications, or show what made one slow.",
         discussion: "--url is the address of the history server. With --app, the default --timeout is 20s.")
-    @Option(help: .init("Show the stages of this application.", valueName: "id")) var app: String?
+    @Option("Show the stages of this application.", valueName: "id") var app: String?
     @Option(help: .init("Maximum number of applications, or of stages in the table.", valueName: "n")) var limit = 20
     @OptionGroup var service: DataServiceOptions
 

@@ -23,10 +23,9 @@ struct SparkSetup: ParsableCommand {
         commandName: "setup", abstract: "Run Spark as an app on the Hivemind cluster, or change its size.",
         discussion: "The image is built from this machine's Java and pyspark. No registry is needed.")
     @Option(help: .init("Number of workers.", valueName: "n")) var workers = 2
-    @Option(help: .init("CPU cores of each worker (default: all of its node).", valueName: "n")) var cores: Int?
+    @Option("CPU cores of each worker (default: all of its node).", valueName: "n") var cores: Int?
     @Option(help: .init("Memory of each worker, such as 512m or 8g.", valueName: "size")) var memory = "2g"
-    @Option(help: .init("Python that has pyspark (HOPS_PYTHON, default python3).", valueName: "path")) var python:
-        String?
+    @Option("Python that has pyspark (HOPS_PYTHON, default python3).", valueName: "path") var python: String?
     @OptionGroup var global: GlobalOptions
 
     func run() throws {

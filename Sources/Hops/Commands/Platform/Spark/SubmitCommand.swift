@@ -19,15 +19,14 @@ struct SparkSubmit: ParsableCommand {
             """)
     @Argument(help: .init("A .jar or .py file, or its URL.", valueName: "jar|py")) var file: String
     @Argument(help: "Arguments of the program.") var arguments: [String] = []
-    @Option(help: .init("Main class of the JAR.", valueName: "name")) var `class`: String?
+    @Option("Main class of the JAR.", valueName: "name") var `class`: String?
     @Option(help: "Name of the application.") var name: String?
-    @Option(help: .init("Set a Spark property; repeatable.", valueName: "name=value")) var conf: [String] = []
-    @Option(help: .init("More JARs for the class path; repeatable.", valueName: "files")) var jars: [String] = []
+    @Option("Set a Spark property; repeatable.", valueName: "name=value") var conf: [String] = []
+    @Option("More JARs for the class path; repeatable.", valueName: "files") var jars: [String] = []
     @Option(help: .init("More Python modules or .zip files; repeatable.", valueName: "files")) var pyFiles: [String] =
         []
     @Option(help: "Files for the executors' working directories; repeatable.") var files: [String] = []
-    @Option(help: .init("Use this master, such as local[2] or spark://HOST:PORT.", valueName: "url")) var master:
-        String?
+    @Option("Use this master, such as local[2] or spark://HOST:PORT.", valueName: "url") var master: String?
     @Option(help: "Image of the job (default: that of the master).") var image: String?
     @Flag(help: "Return once the Hivemind job has its files.") var noWait = false
     @OptionGroup var service: DataServiceOptions

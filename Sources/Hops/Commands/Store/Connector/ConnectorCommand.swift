@@ -21,14 +21,14 @@ struct ConnectorName: ParsableArguments {
 }
 
 struct NamespaceOptions: ParsableArguments {
-    @Option(help: .init("Database, or a folder of a file or S3 connector.", valueName: "name")) var database: String?
-    @Option(help: .init("Schema in the database.", valueName: "name")) var schema: String?
+    @Option("Database, or a folder of a file or S3 connector.", valueName: "name") var database: String?
+    @Option("Schema in the database.", valueName: "name") var schema: String?
 }
 
 struct SelectionOptions: ParsableArguments {
     @OptionGroup var namespace: NamespaceOptions
-    @Option(help: .init("Table, or a file, folder or file name pattern.", valueName: "name")) var table: String?
-    @Option(help: .init("SELECT statement to run instead of reading --table.", valueName: "sql")) var query: String?
+    @Option("Table, or a file, folder or file name pattern.", valueName: "name") var table: String?
+    @Option("SELECT statement to run instead of reading --table.", valueName: "sql") var query: String?
     @OptionGroup var input: InputFlags
 
     var selection: Selection {
@@ -115,7 +115,7 @@ struct ConnectorPreview: ParsableCommand {
     @OptionGroup var target: ConnectorName
     @OptionGroup var source: SelectionOptions
     @Option(name: [.long, .short], help: "Number of rows.") var n = 10
-    @Option(help: .init("Save the rows as .csv, .json or Parquet.", valueName: "file")) var output: String?
+    @Option("Save the rows as .csv, .json or Parquet.", valueName: "file") var output: String?
     @OptionGroup var global: GlobalOptions
 
     func run() throws {

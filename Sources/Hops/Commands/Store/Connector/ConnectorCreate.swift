@@ -20,7 +20,7 @@ struct ConnectorCreate: ParsableCommand {
 
 struct CreateOptions: ParsableArguments {
     @Argument(help: "Name of the connector.") var name: String
-    @Option(help: .init("Description.", valueName: "text")) var description: String?
+    @Option("Description.", valueName: "text") var description: String?
 
     func send(_ type: Connector.Kind, _ global: GlobalOptions, _ fill: (inout CreateConnectorRequest) throws -> Void)
         throws
@@ -52,8 +52,8 @@ struct CreateS3: ParsableCommand {
     @OptionGroup var common: CreateOptions
     @Option(help: .init("Bucket.", valueName: "name")) var bucket: String
     @Option(help: "Folder or object in the bucket.") var path: String?
-    @Option(help: .init("Region (default: AWS_REGION, or us-east-1).", valueName: "name")) var region: String?
-    @Option(help: .init("S3-compatible server (default: AWS_ENDPOINT_URL, or Amazon S3).", valueName: "url"))
+    @Option("Region (default: AWS_REGION, or us-east-1).", valueName: "name") var region: String?
+    @Option("S3-compatible server (default: AWS_ENDPOINT_URL, or Amazon S3).", valueName: "url")
     var endpoint: String?
     @OptionGroup var keys: KeyOptions
     @Flag(help: "Ignore the keys in the environment, for a public bucket.") var anonymous = false
@@ -81,13 +81,12 @@ struct DatabaseOptions: ParsableArguments {
         name: [.long, .customLong("url")],
         help: .init("Such as jdbc:postgresql://HOST:PORT/DATABASE.", valueName: "url"))
     var connectionString: String?
-    @Option(help: .init("Host of the database, instead of a connection string.", valueName: "name")) var hostname:
-        String?
-    @Option(help: .init("Port, with --hostname.", valueName: "n")) var port: UInt16?
-    @Option(help: .init("Database.", valueName: "name")) var database: String?
-    @Option(help: .init("User.", valueName: "name")) var user: String?
+    @Option("Host of the database, instead of a connection string.", valueName: "name") var hostname: String?
+    @Option("Port, with --hostname.", valueName: "n") var port: UInt16?
+    @Option("Database.", valueName: "name") var database: String?
+    @Option("User.", valueName: "name") var user: String?
     @OptionGroup var password: PasswordOptions
-    @Option(help: .init("Options: user, password, currentSchema, sslmode.", valueName: "name=value,..."))
+    @Option("Options: user, password, currentSchema, sslmode.", valueName: "name=value,...")
     var arguments: [String] = []
     @OptionGroup var certificates: CertificateOption
     @OptionGroup var global: GlobalOptions

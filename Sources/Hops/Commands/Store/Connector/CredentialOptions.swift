@@ -7,11 +7,10 @@ internal import HopsModel
 internal import HopsTerminal
 
 struct PasswordOptions: ParsableArguments {
-    @Option(help: .init("Password. Other users can see it in the process list.", valueName: "text")) var password:
-        String?
-    @Option(help: .init("File that has the password, or - for standard input.", valueName: "path"))
+    @Option("Password. Other users can see it in the process list.", valueName: "text") var password: String?
+    @Option("File that has the password, or - for standard input.", valueName: "path")
     var passwordFile: String?
-    @Option(help: .init("Environment variable that has the password.", valueName: "name")) var passwordEnv: String?
+    @Option("Environment variable that has the password.", valueName: "name") var passwordEnv: String?
 
     func read() throws -> String? {
         try secret("--password", text: password, file: passwordFile, variable: passwordEnv)
@@ -19,15 +18,13 @@ struct PasswordOptions: ParsableArguments {
 }
 
 struct KeyOptions: ParsableArguments {
-    @Option(help: .init("Access key ID (default: AWS_ACCESS_KEY_ID).", valueName: "id")) var accessKey: String?
+    @Option("Access key ID (default: AWS_ACCESS_KEY_ID).", valueName: "id") var accessKey: String?
     @Option(
-        help: .init(
-            "Secret key (default: AWS_SECRET_ACCESS_KEY). Other users can see it in the process list.", valueName: "key"
-        ))
+        "Secret key (default: AWS_SECRET_ACCESS_KEY). Other users can see it in the process list.", valueName: "key")
     var secretKey: String?
-    @Option(help: .init("File that has the secret key, or - for standard input.", valueName: "path"))
+    @Option("File that has the secret key, or - for standard input.", valueName: "path")
     var secretKeyFile: String?
-    @Option(help: .init("Environment variable that has the secret key.", valueName: "name")) var secretKeyEnv: String?
+    @Option("Environment variable that has the secret key.", valueName: "name") var secretKeyEnv: String?
 
     func read(usesEnvironment: Bool = true) throws -> Credentials {
         var credentials = Credentials()
@@ -46,8 +43,7 @@ struct KeyOptions: ParsableArguments {
 }
 
 struct CertificateOption: ParsableArguments {
-    @Option(help: .init("PEM file with the CA certificates that verify the server.", valueName: "path")) var caFile:
-        String?
+    @Option("PEM file with the CA certificates that verify the server.", valueName: "path") var caFile: String?
 
     func read() throws -> String? {
         guard let caFile else { return nil }

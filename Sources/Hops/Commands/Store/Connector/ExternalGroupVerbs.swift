@@ -12,16 +12,16 @@ struct GroupCreateExternal: ParsableCommand {
     @Option(help: .init("Version.", valueName: "n")) var version = 1
     @Option(help: .init("Connector.", valueName: "name")) var connector: String
     @OptionGroup var source: SelectionOptions
-    @Option(help: .init("Features that identify an entity.", valueName: "a,b")) var primaryKey: [String] = []
-    @Option(help: .init("Features and their types (default: the columns of the source).", valueName: "name:type,..."))
+    @Option("Features that identify an entity.", valueName: "a,b") var primaryKey: [String] = []
+    @Option("Features and their types (default: the columns of the source).", valueName: "name:type,...")
     var features: [String] = []
-    @Option(help: .init("Feature that holds the time of a row.", valueName: "name")) var eventTime: String?
+    @Option("Feature that holds the time of a row.", valueName: "name") var eventTime: String?
     @Option(help: .init("Vector feature. Implies --online.", valueName: "name:dim[:metric]")) var embedding: [String] =
         []
     @Flag(help: "Copy the newest row of each key to the online store now.") var online = false
-    @Option(help: .init("How long a row stays valid after its event time, such as 2h or 7d.", valueName: "duration"))
+    @Option("How long a row stays valid after its event time, such as 2h or 7d.", valueName: "duration")
     var ttl: String?
-    @Option(help: .init("Description.", valueName: "text")) var description: String?
+    @Option("Description.", valueName: "text") var description: String?
     @OptionGroup var global: GlobalOptions
 
     func run() throws {

@@ -83,8 +83,8 @@ struct GroupPreview: ParsableCommand {
         commandName: "preview", abstract: "Show the first rows of a feature group.")
     @OptionGroup var target: NameAndVersion
     @Option(name: [.long, .short], help: "Number of rows.") var n = 10
-    @Option(help: .init("Show the rows as they were after this commit.", valueName: "id")) var commit: Int64?
-    @Option(help: .init("Save the rows as .csv, .json or Parquet.", valueName: "file")) var output: String?
+    @Option("Show the rows as they were after this commit.", valueName: "id") var commit: Int64?
+    @Option("Save the rows as .csv, .json or Parquet.", valueName: "file") var output: String?
     @OptionGroup var global: GlobalOptions
 
     func run() throws {

@@ -11,19 +11,17 @@ struct GroupCreate: ParsableCommand {
     @Option(help: .init("Features that identify an entity.", valueName: "a,b")) var primaryKey: [String]
     @Option(help: .init("Features and their types (default string).", valueName: "name:type,...")) var features:
         [String] = []
-    @Option(help: .init("Feature that holds the time of a row.", valueName: "name")) var eventTime: String?
+    @Option("Feature that holds the time of a row.", valueName: "name") var eventTime: String?
     @Option(help: timeUnitHelp) var timeUnit: String?
-    @Option(help: .init("More features that identify a row.", valueName: "a,b")) var partitionKey: [String] = []
+    @Option("More features that identify a row.", valueName: "a,b") var partitionKey: [String] = []
     @Option(
-        help: .init(
-            "Vector feature with the metric l2, cosine or dot_product. Implies --online.",
-            valueName: "name:dim[:metric]"))
+        "Vector feature with the metric l2, cosine or dot_product. Implies --online.", valueName: "name:dim[:metric]")
     var embedding: [String] = []
     @Flag(help: "Also keep the newest row of each key in the online store.") var online = false
-    @Option(help: .init("How long a row stays valid after its event time, such as 2h or 7d.", valueName: "duration"))
+    @Option("How long a row stays valid after its event time, such as 2h or 7d.", valueName: "duration")
     var ttl: String?
     @Option(help: "DELTA or NONE. Both store Parquet files and keep the history.") var format = "DELTA"
-    @Option(help: .init("Description.", valueName: "text")) var description: String?
+    @Option("Description.", valueName: "text") var description: String?
     @OptionGroup var checks: CheckOptions
     @OptionGroup var global: GlobalOptions
 

@@ -18,7 +18,7 @@ struct GroupDeleteRows: ParsableCommand {
               hops fg delete-rows payments --where user_id=7 --erase --yes
             """)
     @OptionGroup var target: NameAndOnlyVersion
-    @Option(help: .init("One key, or a JSON object with it. Repeat for more keys.", valueName: "key=value,..."))
+    @Option("One key, or a JSON object with it. Repeat for more keys.", valueName: "key=value,...")
     var entry: [String] = []
     @Option(
         name: .customLong("where"),
@@ -26,7 +26,7 @@ struct GroupDeleteRows: ParsableCommand {
             "Select rows by any column. If repeated, a row needs one of the values of each column.",
             valueName: "column=value"))
     var conditions: [String] = []
-    @Option(help: .init("CSV, Parquet or JSON file with the keys.", valueName: "path")) var file: String?
+    @Option("CSV, Parquet or JSON file with the keys.", valueName: "path") var file: String?
     @Flag(help: "Accept a part of the primary key, and delete all rows that match it.") var partialKey = false
     @Flag(help: "Also remove the rows from the history. This cannot be undone.") var erase = false
     @Flag(name: .shortAndLong, help: "Do not prompt for confirmation.") var yes = false

@@ -11,7 +11,7 @@ struct GroupFill: ParsableCommand {
         commandName: "fill", abstract: "Set some features of existing rows, and keep their other features.",
         discussion: "Each row of the file has the primary key, the event time and the features to set.")
     @OptionGroup var target: NameAndOnlyVersion
-    @Option(help: .init("CSV, Parquet or JSON file. Default: standard input.", valueName: "path")) var file: String?
+    @Option("CSV, Parquet or JSON file. Default: standard input.", valueName: "path") var file: String?
     @Flag(help: "Skip the rows that the group does not have.") var ignoreUnknownRows: Bool = false
     @OptionGroup var input: InputFlags
     @OptionGroup var global: GlobalOptions

@@ -12,8 +12,8 @@ struct GroupInsert: ParsableCommand {
         discussion: "A row updates an earlier row with the same primary key, event time and partition key. "
             + "The features that it does not name keep their values.")
     @OptionGroup var target: NameAndOnlyVersion
-    @Option(help: .init("CSV, Parquet or JSON file.", valueName: "path")) var file: String?
-    @Option(help: .init("Insert this many random rows with new keys.", valueName: "n")) var generate: Int?
+    @Option("CSV, Parquet or JSON file.", valueName: "path") var file: String?
+    @Option("Insert this many random rows with new keys.", valueName: "n") var generate: Int?
     @Flag(help: "Write to the online store only.") var onlineOnly = false
     @Flag(help: "Store null for the features that a row does not name.") var missingAsNull: Bool = false
     @OptionGroup var input: InputFlags

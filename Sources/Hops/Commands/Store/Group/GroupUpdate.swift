@@ -6,11 +6,10 @@ internal import HopsTerminal
 
 struct CheckOptions: ParsableArguments {
     @Option(
-        help: .init(
-            "Reject an insert that breaks this rule: \"x not null\", \"x between 0 and 9\", \"x >= 0\" or \"x in (a, b)\".",
-            valueName: "rule"))
+        "Reject an insert that breaks this rule: \"x not null\", \"x between 0 and 9\", \"x >= 0\" or \"x in (a, b)\".",
+        valueName: "rule")
     var check: [String] = []
-    @Option(help: .init("Like --check, but store the rows and warn.", valueName: "rule")) var warn: [String] = []
+    @Option("Like --check, but store the rows and warn.", valueName: "rule") var warn: [String] = []
 
     var all: [Check] { check.map { Check($0, .reject) } + warn.map { Check($0, .warn) } }
 }
@@ -21,15 +20,15 @@ struct GroupUpdate: ParsableCommand {
         discussion: "Existing rows have null in a new feature until `hops fg fill` sets it. "
             + "Existing views get wider types and a new TTL, but no new features.")
     @OptionGroup var target: NameAndOnlyVersion
-    @Option(help: .init("New features and their types.", valueName: "name:type,...")) var addFeatures: [String] = []
-    @Option(help: .init("Larger types for features, such as bigint for an int.", valueName: "name:type,..."))
+    @Option("New features and their types.", valueName: "name:type,...") var addFeatures: [String] = []
+    @Option("Larger types for features, such as bigint for an int.", valueName: "name:type,...")
     var widen: [String] = []
-    @Option(help: .init("New TTL, such as 30d, or none.", valueName: "duration")) var ttl: String?
+    @Option("New TTL, such as 30d, or none.", valueName: "duration") var ttl: String?
     @OptionGroup var checks: CheckOptions
-    @Option(help: .init("Remove the check with this rule.", valueName: "rule")) var removeCheck: [String] = []
+    @Option("Remove the check with this rule.", valueName: "rule") var removeCheck: [String] = []
     @Option(help: timeUnitHelp) var timeUnit: String?
     @Flag(help: "Also keep the newest row of each key in the online store.") var online = false
-    @Option(help: .init("Description.", valueName: "text")) var description: String?
+    @Option("Description.", valueName: "text") var description: String?
     @OptionGroup var global: GlobalOptions
 
     func run() throws {

@@ -2,19 +2,19 @@
 public import ArgumentParser
 internal import HopsModel
 public import HopsStorage
+internal import HopsTerminal
 
 /// The options of commands that read a user's table.
 public struct InputFlags: ParsableArguments, Sendable {
-    @Option(help: .init("Delimiter of a CSV file, such as ';' or tab (default: detected).", valueName: "character"))
+    @Option("Delimiter of a CSV file, such as ';' or tab (default: detected).", valueName: "character")
     var delimiter: String?
-    @Option(help: .init("Decimal separator, '.' or ',' (default: detected).", valueName: "character"))
+    @Option("Decimal separator, '.' or ',' (default: detected).", valueName: "character")
     var decimal: String?
     @Option(
-        help: .init(
-            "Order of dates, such as %d/%m/%Y or %m/%d/%y. For numbers: epoch, epoch-ms, epoch-us, epoch-ns or excel.",
-            valueName: "format"))
+        "Order of dates, such as %d/%m/%Y or %m/%d/%y. For numbers: epoch, epoch-ms, epoch-us, epoch-ns or excel.",
+        valueName: "format")
     var dateFormat: String?
-    @Option(help: .init("Text encoding, such as windows-1252 (default: utf-8).", valueName: "name"))
+    @Option("Text encoding, such as windows-1252 (default: utf-8).", valueName: "name")
     var encoding: String?
     @Option(
         parsing: .unconditionalSingleValue,

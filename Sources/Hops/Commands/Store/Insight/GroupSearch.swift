@@ -13,7 +13,7 @@ struct GroupSearch: ParsableCommand {
         parsing: .unconditional, help: .init("Numbers with commas between them, or a JSON list.", valueName: "numbers"))
     var vector: String
     @Option(name: [.long, .short], help: "Number of rows.") var k = 10
-    @Option(help: .init("Embedding to search; required if there are several.", valueName: "name")) var col: String?
+    @Option("Embedding to search; required if there are several.", valueName: "name") var col: String?
     @OptionGroup var global: GlobalOptions
 
     func run() throws {

@@ -9,7 +9,7 @@ struct GroupStats: ParsableCommand {
         commandName: "stats", abstract: "Show the statistics, histograms and lineage of a feature group.",
         discussion: "Statistics are computed on first use and kept until the next insert.")
     @OptionGroup var target: NameAndVersion
-    @Option(help: .init("Only these features.", valueName: "a,b")) var features: [String] = []
+    @Option("Only these features.", valueName: "a,b") var features: [String] = []
     @Flag(help: "Compute the statistics again, as a job.") var compute = false
     @OptionGroup var global: GlobalOptions
 

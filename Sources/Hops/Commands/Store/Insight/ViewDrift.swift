@@ -16,18 +16,18 @@ struct ViewDrift: ParsableCommand {
               hops fv drift fraud --td-version 1 --since 1d
             """)
     @Argument(help: "Name.") var name: String
-    @Option(help: .init("Version (default: the oldest).", valueName: "n")) var version: Int?
-    @Option(help: .init("Training dataset (default: the newest).", valueName: "n")) var tdVersion: Int?
-    @Option(help: .init("Only these features (default: all but keys and times).", valueName: "a,b"))
+    @Option("Version (default: the oldest).", valueName: "n") var version: Int?
+    @Option("Training dataset (default: the newest).", valueName: "n") var tdVersion: Int?
+    @Option("Only these features (default: all but keys and times).", valueName: "a,b")
     var features: [String] = []
     @Option(help: .init("Population stability index above which a feature has drifted.", valueName: "index"))
     var threshold = 0.2
-    @Option(help: .init("Compare the rows of this last period, such as 1d.", valueName: "duration")) var since: String?
-    @Option(help: .init("Compare the rows from this event time on (UTC).", valueName: "time")) var startTime: String?
-    @Option(help: .init("Compare the rows before this event time (UTC).", valueName: "time")) var endTime: String?
-    @Option(help: .init("Compare the rows for the keys, times and request values in this file.", valueName: "file"))
+    @Option("Compare the rows of this last period, such as 1d.", valueName: "duration") var since: String?
+    @Option("Compare the rows from this event time on (UTC).", valueName: "time") var startTime: String?
+    @Option("Compare the rows before this event time (UTC).", valueName: "time") var endTime: String?
+    @Option("Compare the rows for the keys, times and request values in this file.", valueName: "file")
     var entities: String?
-    @Option(help: .init("Column of --entities with the time of each row.", valueName: "name")) var timeColumn: String?
+    @Option("Column of --entities with the time of each row.", valueName: "name") var timeColumn: String?
     @OptionGroup var input: InputFlags
     @OptionGroup var global: GlobalOptions
 

@@ -10,7 +10,7 @@ struct ModelDownload: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "download", abstract: "Save the files of a model and verify their digests.")
     @OptionGroup var target: NameAndVersion
-    @Option(help: .init("Directory for the files (default: NAME_VERSION).", valueName: "directory")) var output: String?
+    @Option("Directory for the files (default: NAME_VERSION).", valueName: "directory") var output: String?
     @Flag(help: "Also save the training program.") var withProgram = false
     @Flag(help: "Replace existing files that have other content.") var force = false
     @OptionGroup var global: GlobalOptions

@@ -18,18 +18,16 @@ struct ModelRegister: ParsableCommand {
     @Argument(help: "Name.") var name: String
     @Argument(help: "File or directory of the model.") var path: String
     @Option(help: .init("python, sklearn, tensorflow or torch.", valueName: "name")) var framework = "python"
-    @Option(help: .init("Metrics; repeatable.", valueName: "name=number,...")) var metrics: [String] = []
-    @Option(help: .init("Description.", valueName: "text")) var description: String?
-    @Option(
-        help: .init("Feature view of the training data (default version: the oldest).", valueName: "name[:version]"))
+    @Option("Metrics; repeatable.", valueName: "name=number,...") var metrics: [String] = []
+    @Option("Description.", valueName: "text") var description: String?
+    @Option("Feature view of the training data (default version: the oldest).", valueName: "name[:version]")
     var featureView: String?
-    @Option(help: .init("Version of the training dataset of that view.", valueName: "n")) var tdVersion: Int?
-    @Option(help: .init("Example input: a JSON or CSV file, or JSON text.", valueName: "file")) var inputExample:
-        String?
-    @Option(help: .init("Inputs and outputs, as \"in:a:int,b:float out:y:float\".", valueName: "schema"))
+    @Option("Version of the training dataset of that view.", valueName: "n") var tdVersion: Int?
+    @Option("Example input: a JSON or CSV file, or JSON text.", valueName: "file") var inputExample: String?
+    @Option("Inputs and outputs, as \"in:a:int,b:float out:y:float\".", valueName: "schema")
     var schema: String?
-    @Option(help: .init("Training program, stored with the model.", valueName: "file")) var program: String?
-    @Option(help: .init("Version (default: the next).", valueName: "n")) var version: Int?
+    @Option("Training program, stored with the model.", valueName: "file") var program: String?
+    @Option("Version (default: the next).", valueName: "n") var version: Int?
     @OptionGroup var global: GlobalOptions
 
     func run() throws {

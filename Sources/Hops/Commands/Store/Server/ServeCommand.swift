@@ -22,11 +22,11 @@ public struct ServeCommand<Features: ServedFeatures & SendableMetatype>: Parsabl
 
     @Option(help: .init("Address to listen on; port 0 picks a free port.", valueName: "address:port"))
     var listen = "127.0.0.1:8080"
-    @Option(help: .init("File of keys that may read and write, one per line (HOPS_WRITE_KEY).", valueName: "file"))
+    @Option("File of keys that may read and write, one per line (HOPS_WRITE_KEY).", valueName: "file")
     var writeKeyFile: [String] = []
-    @Option(help: .init("File of keys that may only read, one per line (HOPS_READ_KEY).", valueName: "file"))
+    @Option("File of keys that may only read, one per line (HOPS_READ_KEY).", valueName: "file")
     var readKeyFile: [String] = []
-    @Option(help: .init("Also listen on this port of 127.0.0.1, where no key is needed.", valueName: "port"))
+    @Option("Also listen on this port of 127.0.0.1, where no key is needed.", valueName: "port")
     var localPort: UInt16?
     @Flag(help: "Reject all changes.") var readOnly = false
     @Option(help: .init("Number of jobs that run concurrently.", valueName: "n")) var jobs = 4
@@ -91,7 +91,7 @@ public struct UICommand<Features: ServedFeatures & SendableMetatype>: ParsableCo
             discussion: "It works for a local store, a server and a cluster. It only reads, and runs until Ctrl-C.")
     }
 
-    @Option(help: .init("Port on 127.0.0.1 (default: a free one).", valueName: "port")) var port: UInt16?
+    @Option("Port on 127.0.0.1 (default: a free one).", valueName: "port") var port: UInt16?
     @OptionGroup var global: GlobalOptions
 
     public init() {}

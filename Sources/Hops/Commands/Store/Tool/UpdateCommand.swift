@@ -26,9 +26,8 @@ public struct UpdateCommand<Features: GapCheck>: ParsableCommand {
             valueName: "release"))
     var release: String?
     @Option(
-        help: .init(
-            "Public key that must have signed the release (HIVEMIND_RELEASE_KEY; default: the installed one).",
-            valueName: "file"))
+        "Public key that must have signed the release (HIVEMIND_RELEASE_KEY; default: the installed one).",
+        valueName: "file")
     var key: String?
     @Flag(help: "Show the release's version, and change nothing.") var dryRun = false
     @Flag(help: "[internal] Compare the verbs with what the cluster offers, and list the gaps.") var check = false

@@ -61,9 +61,8 @@ struct FunctionCreate: ParsableCommand {
               def in_cents(amount):
                   return amount * 100
             """)
-    @Option(help: .init("Python file.", valueName: "path")) var file: String?
-    @Option(help: .init("Python source code. In code on one line, \\n starts a new line.", valueName: "text")) var code:
-        String?
+    @Option("Python file.", valueName: "path") var file: String?
+    @Option("Python source code. In code on one line, \\n starts a new line.", valueName: "text") var code: String?
     @Option(help: .init("Version.", valueName: "n")) var version = 1
     @OptionGroup var global: GlobalOptions
 

@@ -25,16 +25,15 @@ struct ViewArguments: ParsableArguments {
 
 struct DatasetOptions: ParsableArguments {
     @Option(
-        help: .init(
-            "Random splits (train:0.8,test:0.2) or time splits (train:..2024-06-01,test:2024-06-01..).",
-            valueName: "splits"))
+        "Random splits (train:0.8,test:0.2) or time splits (train:..2024-06-01,test:2024-06-01..).", valueName: "splits"
+    )
     var split: [String] = []
-    @Option(help: .init("Seed for random splits (default: a random one).", valueName: "n")) var seed: Int64?
+    @Option("Seed for random splits (default: a random one).", valueName: "n") var seed: Int64?
     @OptionGroup var rows: RowOptions
     @OptionGroup var entities: EntityOptions
     @OptionGroup var input: InputFlags
     @Option(help: "parquet (default) or csv.") var format: String?
-    @Option(help: .init("Description.", valueName: "text")) var description: String?
+    @Option("Description.", valueName: "text") var description: String?
 
     func request(_ view: Reference, tdVersion: Int?, client: any StoreClient) throws -> DatasetRequest {
         var request = DatasetRequest(view)
@@ -123,7 +122,7 @@ struct DatasetCompute: ParsableCommand {
         commandName: "compute", abstract: "Compute a training dataset and store its files.")
     @OptionGroup var view: ViewArguments
     @OptionGroup var options: DatasetOptions
-    @Option(help: .init("Compute this existing dataset from its recorded commits and seed.", valueName: "n"))
+    @Option("Compute this existing dataset from its recorded commits and seed.", valueName: "n")
     var tdVersion: Int?
     @OptionGroup var engine: EngineOption
     @OptionGroup var global: GlobalOptions
@@ -145,10 +144,10 @@ struct DatasetCompute: ParsableCommand {
 struct DatasetRead: ParsableCommand {
     static let configuration = CommandConfiguration(commandName: "read", abstract: "Read a training dataset.")
     @OptionGroup var view: ViewArguments
-    @Option(help: .init("Version of the dataset (default: the newest).", valueName: "n")) var tdVersion: Int?
-    @Option(help: .init("train, validation or test (default: all rows).", valueName: "name")) var split: String?
+    @Option("Version of the dataset (default: the newest).", valueName: "n") var tdVersion: Int?
+    @Option("train, validation or test (default: all rows).", valueName: "name") var split: String?
     @Option(name: [.long, .short], help: "Number of rows (default: all).") var n: Int?
-    @Option(help: .init("Save the rows as .csv, .json or Parquet.", valueName: "file")) var output: String?
+    @Option("Save the rows as .csv, .json or Parquet.", valueName: "file") var output: String?
     @OptionGroup var global: GlobalOptions
 
     func run() throws {

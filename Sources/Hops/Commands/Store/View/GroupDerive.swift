@@ -12,18 +12,16 @@ struct GroupDerive: ParsableCommand {
     @Option(help: .init("Left side of the joins. The default version is the oldest.", valueName: "group[:version]"))
     var base: String
     @OptionGroup var joins: JoinOption
-    @Option(help: .init("Features that identify an entity (default: those of the base).", valueName: "a,b"))
+    @Option("Features that identify an entity (default: those of the base).", valueName: "a,b")
     var primaryKey: [String] = []
-    @Option(
-        help: .init(
-            "Feature that holds the time of a row (default: that of the base).", valueName: "name"))
+    @Option("Feature that holds the time of a row (default: that of the base).", valueName: "name")
     var eventTime: String?
-    @Option(help: .init("Features to keep besides the keys (default: all).", valueName: "a,b"))
+    @Option("Features to keep besides the keys (default: all).", valueName: "a,b")
     var features: [String] = []
     @Flag(help: "Also keep the newest row of each key in the online store.") var online = false
-    @Option(help: .init("How long a row stays valid after its event time, such as 2h or 7d.", valueName: "duration"))
+    @Option("How long a row stays valid after its event time, such as 2h or 7d.", valueName: "duration")
     var ttl: String?
-    @Option(help: .init("Description.", valueName: "text")) var description: String?
+    @Option("Description.", valueName: "text") var description: String?
     @OptionGroup var engine: EngineOption
     @OptionGroup var global: GlobalOptions
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
 internal import HopsModel
+internal import HopsTerminal
 internal import HopsViews
 
 struct EngineOption: ParsableArguments {
-    @Option(help: .init("Engine for the join: duckdb (default) or spark.", valueName: "name")) var engine: String?
+    @Option("Engine for the join: duckdb (default) or spark.", valueName: "name") var engine: String?
 
     func name() throws -> EngineName? {
         guard let engine else { return nil }
@@ -17,17 +18,16 @@ struct EngineOption: ParsableArguments {
 
 struct JoinOption: ParsableArguments {
     @Option(
-        help: .init(
-            "Join a group: \"GROUP[:VERSION] INNER|LEFT|RIGHT|FULL COLUMN[=RIGHT_COLUMN][,...] [PREFIX]\". "
-                + "The default version is the oldest.", valueName: "spec"))
+        "Join a group: \"GROUP[:VERSION] INNER|LEFT|RIGHT|FULL COLUMN[=RIGHT_COLUMN][,...] [PREFIX]\". "
+            + "The default version is the oldest.", valueName: "spec")
     var join: [String] = []
 }
 
 struct RowOptions: ParsableArguments {
-    @Option(help: .init("Keep the matching rows, such as \"amount > 10 AND city == 'Oslo'\".", valueName: "condition"))
+    @Option("Keep the matching rows, such as \"amount > 10 AND city == 'Oslo'\".", valueName: "condition")
     var filter: String?
-    @Option(help: .init("Keep the rows from this event time on (UTC).", valueName: "time")) var startTime: String?
-    @Option(help: .init("Keep the rows before this event time (UTC).", valueName: "time")) var endTime: String?
+    @Option("Keep the rows from this event time on (UTC).", valueName: "time") var startTime: String?
+    @Option("Keep the rows before this event time (UTC).", valueName: "time") var endTime: String?
 
     func times() throws -> (Timestamp?, Timestamp?) {
         try (startTime.map { try Value.text($0).decode() }, endTime.map { try Value.text($0).decode() })
@@ -35,12 +35,9 @@ struct RowOptions: ParsableArguments {
 }
 
 struct EntityOptions: ParsableArguments {
-    @Option(
-        help: .init("Read the features for the keys and times in this CSV, Parquet or JSON file.", valueName: "file"))
+    @Option("Read the features for the keys and times in this CSV, Parquet or JSON file.", valueName: "file")
     var entities: String?
-    @Option(
-        help: .init(
-            "Column of that file with the times (default: the event time or event_timestamp).", valueName: "name"))
+    @Option("Column of that file with the times (default: the event time or event_timestamp).", valueName: "name")
     var timeColumn: String?
 
     func upload(to client: any StoreClient) throws -> FileReference? {
@@ -51,7 +48,7 @@ struct EntityOptions: ParsableArguments {
 /// The arguments `NAME [--version N]` of a change, which must not guess among several versions.
 struct NameAndOnlyVersion: ParsableArguments {
     @Argument(help: "Name.") var name: String
-    @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
+    @Option("Version; required if there are several.", valueName: "n") var version: Int?
 
     var reference: Reference { Reference(name, version: version) }
 }
@@ -59,10 +56,8 @@ struct NameAndOnlyVersion: ParsableArguments {
 /// The view and the statistics that a read uses.
 struct ServedView: ParsableArguments {
     @Argument(help: "Name.") var name: String
-    @Option(help: .init("Version (default: the oldest).", valueName: "n")) var version: Int?
-    @Option(
-        help: .init(
-            "Training dataset whose statistics the transformations use (default: the first computed).", valueName: "n"))
+    @Option("Version (default: the oldest).", valueName: "n") var version: Int?
+    @Option("Training dataset whose statistics the transformations use (default: the first computed).", valueName: "n")
     var tdVersion: Int?
 
     var reference: Reference { Reference(name, version: version) }

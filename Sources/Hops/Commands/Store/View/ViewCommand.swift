@@ -65,27 +65,24 @@ struct ViewCreate: ParsableCommand {
     @Argument(help: "Name.") var name: String
     @Option(help: .init("Version.", valueName: "n")) var version = 1
     @Option(help: .init("Left side of the joins.", valueName: "name")) var featureGroup: String
-    @Option(help: .init("Version of that group (default: the newest).", valueName: "n")) var fgVersion: Int?
+    @Option("Version of that group (default: the newest).", valueName: "n") var fgVersion: Int?
     @OptionGroup var joins: JoinOption
     @Option(
-        help: .init(
-            "Aggregate a group's recent rows: \"GROUP KEY[=RIGHT_KEY][,...] PERIOD[,...] FUNCTION[:FEATURE][,...] [PREFIX]\", "
-                + "such as \"payments user_id 1h,7d count,sum:amount\". "
-                + "The functions are count, count_distinct, sum, mean, stddev, min, max and last.",
-            valueName: "spec"))
+        "Aggregate a group's recent rows: \"GROUP KEY[=RIGHT_KEY][,...] PERIOD[,...] FUNCTION[:FEATURE][,...] [PREFIX]\", "
+            + "such as \"payments user_id 1h,7d count,sum:amount\". "
+            + "The functions are count, count_distinct, sum, mean, stddev, min, max and last.", valueName: "spec")
     var window: [String] = []
     @Option(
         name: .customLong("request"),
         help: .init("Values that each request gives. One that no group has needs a type.", valueName: "a,b:type"))
     var requestValues: [String] = []
     @Option(
-        help: .init(
-            "Features to include (default: all). If all are in the first group, joined groups add all of theirs.",
-            valueName: "a,b"))
+        "Features to include (default: all). If all are in the first group, joined groups add all of theirs.",
+        valueName: "a,b")
     var features: [String] = []
-    @Option(help: .init("Features that a model predicts.", valueName: "a,b")) var labels: [String] = []
-    @Option(help: .init("Apply a transformation function.", valueName: "function:column")) var transform: [String] = []
-    @Option(help: .init("Description.", valueName: "text")) var description: String?
+    @Option("Features that a model predicts.", valueName: "a,b") var labels: [String] = []
+    @Option("Apply a transformation function.", valueName: "function:column") var transform: [String] = []
+    @Option("Description.", valueName: "text") var description: String?
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
@@ -109,7 +106,7 @@ struct ViewDelete: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "delete", abstract: "Delete a feature view and its training datasets.")
     @Argument(help: "Name.") var name: String
-    @Option(help: .init("Version (default: all versions).", valueName: "n")) var version: Int?
+    @Option("Version (default: all versions).", valueName: "n") var version: Int?
     @OptionGroup var global: GlobalOptions
 
     func run() throws {

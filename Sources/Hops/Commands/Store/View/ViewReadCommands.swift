@@ -36,7 +36,7 @@ struct ViewRead: ParsableCommand {
         commandName: "read", abstract: "Read a feature view from the offline store.")
     @OptionGroup var view: ServedView
     @Option(name: [.long, .short], help: "Number of rows (default: all).") var n: Int?
-    @Option(help: .init("Save the rows as .csv, .json or Parquet.", valueName: "file")) var output: String?
+    @Option("Save the rows as .csv, .json or Parquet.", valueName: "file") var output: String?
     @OptionGroup var entities: EntityOptions
     @Flag(help: "Include the labels.") var withLabels = false
     @OptionGroup var rows: RowOptions

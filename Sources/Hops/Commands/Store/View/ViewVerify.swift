@@ -17,7 +17,7 @@ struct ViewVerify: ParsableCommand {
             """)
     @OptionGroup var view: ServedView
     @Option(name: [.long, .short], help: "Number of keys to take from each store.") var n = 1000
-    @Option(help: .init("Compare the keys and request values of this file instead of a sample.", valueName: "file"))
+    @Option("Compare the keys and request values of this file instead of a sample.", valueName: "file")
     var entities: String?
     @OptionGroup var input: InputFlags
     @OptionGroup var global: GlobalOptions
