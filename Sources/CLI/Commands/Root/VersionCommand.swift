@@ -8,8 +8,8 @@ internal import Model
 
 struct VersionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "version", abstract: "Show the CLI and daemon versions.",
-        discussion: "With -o json, yaml or name, prints only the daemon's version.\n\nExample:\n  hivemind version")
+        verb: "version", abstract: "Show the CLI and daemon versions.",
+        discussion: "With -o json, yaml or name, prints only the daemon's version.", examples: "version")
 
     @OptionGroup var global: GlobalOptions
 

@@ -17,8 +17,8 @@ package struct SourceCommand: ParsableCommand {
 
 struct SourceList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List the apps that are deployed from git.",
-        discussion: "Example:\n  hivemind app source ls", aliases: ["list"])
+        verb: "ls", abstract: "List the apps that are deployed from git.",
+        example: "app source ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup var global: GlobalOptions
@@ -38,8 +38,8 @@ struct SourceList: WatchableVerb {
 
 struct SourceInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show an app's deployed commit, drift, errors and previews.",
-        discussion: "Example:\n  hivemind app source info shop", aliases: ["inspect"])
+        verb: "info", abstract: "Show an app's deployed commit, drift, errors and previews.",
+        example: "app source info shop")
 
     @OptionGroup var app: AppNameArgument
     @OptionGroup var global: GlobalOptions
@@ -78,13 +78,13 @@ struct SourceSync: AsyncParsableCommand {
 
 struct SourceDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Stop deploying an app from git.",
+        verb: "rm", abstract: "Stop deploying an app from git.",
         discussion: """
             The app keeps running. Its previews are deleted with their data.
 
             Example:
               hivemind app source rm shop
-            """, aliases: ["delete"])
+            """)
 
     @OptionGroup var app: AppNameArgument
     @Flag(name: .yes, help: "Do not ask for confirmation before deleting previews.")

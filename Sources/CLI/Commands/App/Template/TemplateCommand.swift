@@ -54,7 +54,7 @@ struct TemplateList: WatchableVerb {
 struct TemplateInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         verb: "info", abstract: "Show a template's images and variables.",
-        discussion: "With -o json, it includes the Compose file.\n\nExample:\n  hivemind template info ghost")
+        discussion: "With -o json, it includes the Compose file.", examples: "template info ghost")
 
     @OptionGroup var template: TemplateArgument
     @OptionGroup var global: GlobalOptions

@@ -144,7 +144,7 @@ struct TemplateSourceUpdate: AsyncParsableCommand {
 struct TemplateSourceDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         verb: "rm", abstract: "Delete a source and its templates.",
-        discussion: "Apps from its templates keep running.\n\nExample:\n  hivemind template source rm coolify")
+        discussion: "Apps from its templates keep running.", examples: "template source rm coolify")
 
     @Argument(help: "Name of the source.")
     var name: String

@@ -8,7 +8,7 @@ internal import Model
 struct ContextRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         verb: "rm", abstract: "Delete contexts and their stored tokens.",
-        discussion: "A token stays valid in its cluster until you revoke it.\n\nExample:\n  hivemind context rm prod")
+        discussion: "A token stays valid in its cluster until you revoke it.", examples: "context rm prod")
 
     @Argument(help: "Names of the contexts.", completion: .custom(completeNames)) var names: [String]
     @OptionGroup(title: "Common") var shown: ShowOptions

@@ -5,8 +5,8 @@ internal import Console
 
 struct NodeCordon: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cordon", abstract: "Stop scheduling new tasks on a node.",
-        discussion: "Tasks that are already on the node keep running.\n\nExample:\n  hivemind node cordon beta")
+        verb: "cordon", abstract: "Stop scheduling new tasks on a node.",
+        discussion: "Tasks that are already on the node keep running.", examples: "node cordon beta")
 
     @OptionGroup var nodes: NamesArgument
     @OptionGroup var global: GlobalOptions

@@ -10,7 +10,7 @@ internal import MonitoringCommands
 package struct NodeInfo: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         verb: "info", abstract: "Show details of a node.",
-        discussion: "Without a name, shows the connected node.\n\nExample:\n  hivemind node info")
+        discussion: "Without a name, shows the connected node.", examples: "node info")
 
     @OptionGroup package var nodes: NamesArgument
     @OptionGroup package var global: GlobalOptions

@@ -9,7 +9,7 @@ internal import Model
 struct QuotaInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         verb: "info", abstract: "Show the quota and usage of a namespace, by service.",
-        discussion: "Also shows the usage of a namespace that has no quota.\n\nExample:\n  hivemind quota info team")
+        discussion: "Also shows the usage of a namespace that has no quota.", examples: "quota info team")
 
     @OptionGroup var quota: QuotaArguments
     @OptionGroup var global: GlobalOptions

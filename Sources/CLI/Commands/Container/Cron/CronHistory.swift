@@ -8,8 +8,8 @@ internal import Model
 
 struct CronHistory: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "history", abstract: "List the jobs of a schedule, newest first.",
-        discussion: "Also lists skipped runs and why they were skipped.\n\nExample:\n  hivemind cron history backup")
+        verb: "history", abstract: "List the jobs of a schedule, newest first.",
+        discussion: "Also lists skipped runs and why they were skipped.", examples: "cron history backup")
 
     @OptionGroup var cron: NameArgument
     @OptionGroup var global: GlobalOptions

@@ -8,8 +8,8 @@ internal import Model
 
 struct CronResume: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "resume", abstract: "Resume a paused schedule.",
-        discussion: "Runs that were missed during the pause are skipped.\n\nExample:\n  hivemind cron resume backup")
+        verb: "resume", abstract: "Resume a paused schedule.",
+        discussion: "Runs that were missed during the pause are skipped.", examples: "cron resume backup")
 
     @OptionGroup var crons: NamesArgument
     @OptionGroup var global: GlobalOptions

@@ -8,8 +8,8 @@ internal import Model
 
 struct NotifyTest: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "test", abstract: "Send a test message to a notification target.",
-        discussion: "Prints the target's response.\n\nExample:\n  hivemind notify test slack")
+        verb: "test", abstract: "Send a test message to a notification target.",
+        discussion: "Prints the target's response.", examples: "notify test slack")
 
     @OptionGroup var target: NameArgument
     @OptionGroup var global: GlobalOptions

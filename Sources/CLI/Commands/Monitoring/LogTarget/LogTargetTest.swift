@@ -8,8 +8,8 @@ internal import Model
 
 struct LogTargetTest: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "test", abstract: "Send a test line to a log target from every node.",
-        discussion: "Exits with code 1 if any node fails.\n\nExample:\n  hivemind log-target test loki")
+        verb: "test", abstract: "Send a test line to a log target from every node.",
+        discussion: "Exits with code 1 if any node fails.", examples: "log-target test loki")
 
     @OptionGroup var target: NameArgument
     @OptionGroup var global: GlobalOptions

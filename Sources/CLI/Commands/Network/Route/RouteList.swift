@@ -8,7 +8,7 @@ internal import Parse
 
 struct RouteList: WatchableVerb {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List routes.",
+        verb: "ls", abstract: "List routes.",
         discussion: """
             -o wide also shows the last minute of traffic on all nodes: requests per
             second, responses with status 500 or above, and the app's response time. Run
@@ -16,7 +16,7 @@ struct RouteList: WatchableVerb {
 
             Example:
               hivemind route ls -o wide
-            """, aliases: ["list"])
+            """)
 
     @OptionGroup var watch: WatchOption
     @OptionGroup var global: GlobalOptions

@@ -105,8 +105,8 @@ struct PolicyApply: AsyncParsableCommand {
 
 struct PolicyList: WatchableVerb {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "ls", abstract: "List policies.", discussion: "Example:\n  hivemind admission ls",
-        aliases: ["list"])
+        verb: "ls", abstract: "List policies.",
+        example: "admission ls")
 
     @OptionGroup var watch: WatchOption
     @OptionGroup var global: GlobalOptions
@@ -127,8 +127,8 @@ struct PolicyList: WatchableVerb {
 
 struct PolicyInfo: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "info", abstract: "Show the rules of a policy.",
-        discussion: "Example:\n  hivemind admission info approved -o yaml > policy.yaml", aliases: ["inspect"])
+        verb: "info", abstract: "Show the rules of a policy.",
+        example: "admission info approved -o yaml > policy.yaml")
 
     @OptionGroup var policy: NameArgument
     @OptionGroup var global: GlobalOptions
@@ -147,8 +147,8 @@ struct PolicyInfo: AsyncParsableCommand {
 
 struct PolicyDelete: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "rm", abstract: "Delete policies.",
-        discussion: "Example:\n  hivemind admission rm approved --yes", aliases: ["delete"])
+        verb: "rm", abstract: "Delete policies.",
+        example: "admission rm approved --yes")
 
     @OptionGroup var policies: NamesArgument
     @Flag(name: .yes, help: .skipPrompt) var yes: Bool = false

@@ -9,9 +9,8 @@ internal import Parse
 
 struct VolumeCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Create volumes.",
-        discussion:
-            "An existing volume with the same name is left unchanged.\n\nExample:\n  hivemind volume create data")
+        verb: "create", abstract: "Create volumes.",
+        discussion: "An existing volume with the same name is left unchanged.", examples: "volume create data")
 
     @OptionGroup var volumes: NamesArgument
     /// Docker's, to say what takes their place.
