@@ -4,6 +4,7 @@ internal import BaseText
 internal import Glibc
 internal import HopsFiles
 internal import HopsModel
+internal import Idioms
 
 /// The files of one image layer. The same files always give the same bytes.
 struct Layer {
@@ -35,7 +36,7 @@ struct Layer {
             let length = buffer.withUnsafeMutableBytes { bytes in
                 bytes.bindMemory(to: CChar.self).baseAddress.map { readlink(path, $0, 4096) } ?? -1
             }
-            let link = String(decoding: buffer[..<max(length, 0)], as: UTF8.self)
+            let link = String(utf8: buffer[..<max(length, 0)])
             if length > 0, depth > 0, !link.hasBytePrefix("/"),
                 Self.normalized("\(Files.parent(path))/\(link)").hasBytePrefix(root + "/")
             {
@@ -57,7 +58,7 @@ struct Layer {
     func write(to output: (UnsafeRawBufferPointer) throws -> Void) throws {
         var buffer = [UInt8](repeating: 0, count: 1 << 20)
         func put(_ bytes: [UInt8]) throws { try bytes.withUnsafeBytes(output) }
-        for (path, entry) in entries.sorted(by: { $0.key < $1.key }) {
+        for (path, entry) in entries.sorted(on: \.key) {
             switch entry {
             case .directory(let mode): try put(Self.header(path, type: "5", mode: mode))
             case .link(let target): try put(Self.header(path, type: "2", mode: 0o777, link: target))
@@ -101,7 +102,7 @@ struct Layer {
     private static func header(
         _ path: String, type: String, mode: Int, size: Int64 = 0, time: Int = 0, link: String = ""
     ) -> [UInt8] {
-        let name = String(decoding: path.utf8.dropFirst(), as: UTF8.self)
+        let name = String(utf8: path.utf8.dropFirst())
         let extended = [("path", name, name.utf8.count > 100), ("linkpath", link, link.utf8.count > 100)]
         let records = (extended + [("size", "\(size)", size >= 1 << 33)]).filter(\.2).map { key, value, _ in
             let count = key.utf8.count + value.utf8.count + 3

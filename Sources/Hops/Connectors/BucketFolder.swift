@@ -6,6 +6,7 @@ internal import HopsDrivers
 internal import HopsFiles
 internal import HopsModel
 internal import HopsStorage
+internal import Idioms
 
 /// A folder, or one object, in an S3 bucket. Objects are downloaded once and kept in a cache.
 final class BucketFolder: Folder {
@@ -49,7 +50,7 @@ final class BucketFolder: Folder {
 
     func list(prefix: String, each receive: (SourceFile) throws -> Void) throws {
         try bucket.list(prefix: root + (onlyFile ?? prefix)) { object in
-            let name = String(decoding: object.key.utf8.dropFirst(root.utf8.count), as: UTF8.self)
+            let name = String(utf8: object.key.utf8.dropFirst(root.utf8.count))
             // Spark names its output folders like files.
             let isChosen = onlyFile.map { name == $0 || name.hasBytePrefix($0 + "/") } ?? true
             if isChosen, name.hasBytePrefix(prefix) {
@@ -76,7 +77,7 @@ final class BucketFolder: Folder {
         guard hasFilledCache else { return }
         var total: Int64 = 0
         let entries = Files.list(cache).map { (path: "\(cache)/\($0)", age: Files.age("\(cache)/\($0)")) }
-        for (index, entry) in entries.sorted(by: { $0.age < $1.age }).enumerated() {
+        for (index, entry) in entries.sorted(on: \.age).enumerated() {
             total += Files.size(entry.path)
             if total > Self.cacheBytesMax || index >= 10000 { Files.remove(entry.path) }
         }

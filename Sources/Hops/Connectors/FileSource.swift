@@ -5,6 +5,7 @@ internal import HopsDrivers
 internal import HopsFiles
 internal import HopsModel
 internal import HopsStorage
+internal import Idioms
 
 /// Reads tables from files. DuckDB runs the query, and can open only the files of the tables that the query names.
 struct FileSource: Source {
@@ -29,7 +30,7 @@ struct FileSource: Source {
 
     func tables() throws -> [SourceTable] {
         try folder.files(prefix: start).map {
-            let name = String(decoding: $0.name.utf8.dropFirst(start.utf8.count), as: UTF8.self)
+            let name = String(utf8: $0.name.utf8.dropFirst(start.utf8.count))
             return SourceTable(name: name, type: $0.format ?? "", bytes: $0.bytes)
         }
     }
@@ -69,7 +70,7 @@ struct FileSource: Source {
 
     private func files(ofTable name: String) throws -> [SourceFile] {
         for prefix in [folder.location + "/", "./"] where name.hasBytePrefix(prefix) {
-            let rest = String(decoding: name.utf8.dropFirst(prefix.utf8.count), as: UTF8.self)
+            let rest = String(utf8: name.utf8.dropFirst(prefix.utf8.count))
             return try folder.files(ofTable: (prefix == "./" ? start : "") + rest)
         }
         return try folder.files(ofTable: start + name)

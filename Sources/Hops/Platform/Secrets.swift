@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 public import HopsModel
+internal import Idioms
 
 /// Masks credentials in text that is printed.
 public enum Secrets {
@@ -24,7 +25,7 @@ public enum Secrets {
     public static func masked(_ text: String) -> String {
         let bytes = Array(text.utf8)
         var (result, index, nameStart) = ([UInt8](), 0, 0)
-        var name: String { String(decoding: bytes[nameStart..<index], as: UTF8.self) }
+        var name: String { String(utf8: bytes[nameStart..<index]) }
         /// The length of a quote with the backslashes that escape it, or nil if there is none.
         func quoteLength(at start: Int) -> Int? {
             let end = bytes[start...].prefix(16).firstIndex { $0 != 92 }
@@ -72,8 +73,7 @@ public enum Secrets {
             {
                 hidden = value(at: quote)
             }
-            if let hidden, !["", "true", "false"].contains(String(decoding: bytes[hidden], as: UTF8.self).lowercased())
-            {
+            if let hidden, !["", "true", "false"].contains(String(utf8: bytes[hidden]).lowercased()) {
                 result += bytes[index..<hidden.lowerBound] + mask.utf8
                 (index, nameStart) = (hidden.upperBound, hidden.upperBound)
                 continue
@@ -84,7 +84,7 @@ public enum Secrets {
                 nameStart = index
             }
         }
-        return String(decoding: result, as: UTF8.self)
+        return String(utf8: result)
     }
 
     /// Masks all text in a JSON value, by the names of its members and by its content.

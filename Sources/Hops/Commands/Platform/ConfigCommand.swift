@@ -6,6 +6,7 @@ internal import HopsCluster
 internal import HopsModel
 internal import HopsPlatform
 internal import HopsTerminal
+internal import Idioms
 
 public struct ConfigCommand: ParsableCommand {
     public static let configuration = CommandConfiguration(
@@ -35,7 +36,7 @@ private struct DumpConfig: ParsableCommand {
         let platform = try options.platform()
         let (settings, isShown) = (platform.settings, try secrets.isShown(on: platform))
         func shown(_ entries: [String: String]) -> Value {
-            .object(entries.sorted { $0.key < $1.key }.map { .init($0, .text(isShown ? $1 : masked($1, named: $0))) })
+            .object(entries.sorted(on: \.key).map { .init($0, .text(isShown ? $1 : masked($1, named: $0))) })
         }
         let known = Set(ServiceKind.allCases.flatMap(\.variables) + ["REST_ENDPOINT", "CONSUL_HTTP_TOKEN"])
         let variables = ProcessInfo.processInfo.environment.filter { name, _ in
@@ -65,8 +66,8 @@ private struct DumpConfig: ParsableCommand {
         let login = value.utf8[..<end]
         let colon = login.indices.first { login[$0] == 58 && !login[$0...].starts(with: "://".utf8) }
         guard let colon else { return Secrets.masked(value) }
-        return String(decoding: login[...colon] + Array(Secrets.mask.utf8), as: UTF8.self)
-            + Secrets.masked(String(decoding: value.utf8[end...], as: UTF8.self))
+        return String(utf8: login[...colon] + Array(Secrets.mask.utf8))
+            + Secrets.masked(String(utf8: value.utf8[end...]))
     }
 }
 

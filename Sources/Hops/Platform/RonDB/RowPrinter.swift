@@ -4,6 +4,7 @@ public import HopsDrivers
 public import HopsFiles
 internal import HopsModel
 internal import HopsTerminal
+internal import Idioms
 
 /// Prints one MySQL result in bounded memory. It prints nothing before the first row or `finish`.
 ///
@@ -39,7 +40,7 @@ public final class RowPrinter {
         names = format == .json ? Self.distinct(source.map(\.name)) : source.map(\.name)
         sample = format == .table ? [names.map(\.printable)] : nil
         let special = format == .csv ? "\"\\," : "\"\\"
-        plainBytes = strdup(String(decoding: (UInt8(32)...126).filter { !special.utf8.contains($0) }, as: UTF8.self))
+        plainBytes = strdup(String(utf8: (UInt8(32)...126).filter { !special.utf8.contains($0) }))
         columns = .allocate(capacity: source.count)
         for (index, name) in names.enumerated() {
             let text = (index == 0 ? "" : ",") + (format == .json ? Value.text(name).json + ":" : "")
@@ -129,10 +130,10 @@ public final class RowPrinter {
         guard let cell else { return .null }
         let bytes = UnsafeRawBufferPointer(start: cell, count: length)
         switch columns[index].encoding {
-        case .text: return .text(String(decoding: bytes, as: UTF8.self))
+        case .text: return .text(String(utf8: bytes))
         case .bits: return Value(bytes.reduce(UInt64(0)) { $0 << 8 | UInt64($1) })
         case .number:
-            let digits = String(decoding: bytes.drop { $0 == 48 }, as: UTF8.self)
+            let digits = String(utf8: bytes.drop { $0 == 48 })
             let text = digits.isEmpty || digits.utf8.first == 46 ? "0" + digits : digits
             return Double(text) == nil ? .text(text) : .number(text)
         case .bytes:
@@ -146,7 +147,7 @@ public final class RowPrinter {
                     text += [92, 120, digits[Int(byte >> 4)], digits[Int(byte & 15)]]
                 }
             }
-            return .text(String(decoding: text, as: UTF8.self))
+            return .text(String(utf8: text))
         }
     }
 
@@ -163,7 +164,7 @@ public final class RowPrinter {
         }
         // Quotes tell the empty text from NULL.
         let needsQuotes = bytes.isEmpty || bytes.contains { $0 == 34 || $0 == 44 || $0 == 10 || $0 == 13 }
-        return String(decoding: needsQuotes ? [34] + bytes + [34] : bytes, as: UTF8.self)
+        return String(utf8: needsQuotes ? [34] + bytes + [34] : bytes)
     }
 
     /// A join can repeat a name, and readers of JSON would keep only one of its values.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HopsModel
+internal import Idioms
 
 /// A piece of a MySQL statement. White space and plain comments have no tokens.
 struct SQLToken {
@@ -34,7 +35,7 @@ struct SQLLexer {
         while index < bytes.count {
             let (start, byte) = (index, bytes[index])
             func add(_ kind: SQLToken.Kind, _ text: some Collection<UInt8>) {
-                tokens.append(SQLToken(kind: kind, range: start..<index, text: String(decoding: text, as: UTF8.self)))
+                tokens.append(SQLToken(kind: kind, range: start..<index, text: String(utf8: text)))
             }
             index += 1
             if byte <= 32 { continue }
@@ -91,5 +92,5 @@ public func withStandardQuotes(_ statement: String) -> String {
     for token in tokens.reversed() where token.kind == .quoted && bytes[token.range.lowerBound] == UInt8(ascii: "`") {
         bytes.replaceSubrange(token.range, with: token.text.sqlName.utf8)
     }
-    return String(decoding: bytes, as: UTF8.self)
+    return String(utf8: bytes)
 }

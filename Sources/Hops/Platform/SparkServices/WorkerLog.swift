@@ -2,6 +2,7 @@
 internal import BaseText
 internal import HTTPClient
 internal import HopsModel
+internal import Idioms
 
 /// Standard output or standard error of an executor or a driver, read in pages from its worker's `/log`.
 struct WorkerLog {
@@ -31,7 +32,7 @@ struct WorkerLog {
     }
 
     func beginningContains(_ text: String) throws -> Bool {
-        try String(decoding: page(at: 0, length: Self.pageBytes).bytes, as: UTF8.self).containsBytes(text)
+        try String(utf8: page(at: 0, length: Self.pageBytes).bytes).containsBytes(text)
     }
 
     private func read(_ range: Range<Int64>, each receive: (String) throws -> Void) throws {
@@ -46,14 +47,14 @@ struct WorkerLog {
             guard part.start == offset, part.end >= offset + length else {
                 throw http.unexpected("another page of the log than the requested one")
             }
-            let lines = (pending + part.bytes).split(separator: 10, omittingEmptySubsequences: false)
+            let lines = (pending + part.bytes).parts(between: 10)
             // A very long line is passed on in parts.
             let isHeld = lines[lines.count - 1].count < Self.pageBytes
             pending = isHeld ? Array(lines[lines.count - 1]) : []
-            for line in lines.dropLast(isHeld ? 1 : 0) { try receive(String(decoding: line, as: UTF8.self)) }
+            for line in lines.dropLast(isHeld ? 1 : 0) { try receive(String(utf8: line)) }
             offset = part.end
         }
-        if !pending.isEmpty { try receive(String(decoding: pending, as: UTF8.self)) }
+        if !pending.isEmpty { try receive(String(utf8: pending)) }
     }
 
     /// A page starts with the line `==== Bytes START-END of SIZE of PATH ====`.
@@ -64,7 +65,7 @@ struct WorkerLog {
             "GET", "/log/", query: query + [("offset", "\(offset)"), ("byteLength", "\(length)")])
         try http.check(response)
         let head = response.body.prefix { $0 != 10 }
-        let words = String(decoding: head, as: UTF8.self).splitBytes(at: " ")
+        let words = String(utf8: head).splitBytes(at: " ")
         let numbers = words.count > 4 ? (words[2].splitBytes(at: "-") + [words[4]]).compactMap { UInt64($0) } : []
         guard words.starts(with: ["====", "Bytes"]), numbers.count == 3, numbers.allSatisfy({ $0 < 1 << 55 }) else {
             throw http.unexpected(ServiceHTTP.isHTML(response.body) ? "an HTML page" : "a reply that is not a log")

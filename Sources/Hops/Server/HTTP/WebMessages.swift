@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 public import HopsModel
+internal import Idioms
 
 /// The head of an HTTP request.
 public struct RequestHead: Sendable {
@@ -16,7 +17,7 @@ public struct RequestHead: Sendable {
         let end = bytes.firstIndex(of: 63) ?? bytes.count
         guard bytes.first == 47 else { return nil }
         (self.method, self.headers, segments) = (method, headers, [])
-        for part in bytes[1..<end].split(separator: 47, omittingEmptySubsequences: false) {
+        for part in bytes[1..<end].parts(between: 47) {
             guard let segment = Self.decoded(part, plus: 43) else { return nil }
             segments.append(segment)
         }
@@ -43,7 +44,7 @@ public struct RequestHead: Sendable {
         while index < text.endIndex {
             if text[index] == 37 {
                 guard index + 2 < text.endIndex, text[index + 1] >= 48,
-                    let byte = UInt8(String(decoding: text[(index + 1)...(index + 2)], as: UTF8.self), radix: 16)
+                    let byte = UInt8(String(utf8: text[(index + 1)...(index + 2)]), radix: 16)
                 else { return nil }
                 bytes.append(byte)
                 index += 3

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import ArgumentParser
+internal import Idioms
 
 /// Rewrites a command's help and usage errors for its name in `mllm`.
 struct ManagerHelp {
@@ -25,7 +26,7 @@ struct ManagerHelp {
         // Its examples name files after the program.
         if ours == ["completion"] { return original.replacing("hivemind", with: "mllm") }
         guard original.contains("USAGE:") else { return original }
-        var text: String = original.split(separator: "\n", omittingEmptySubsequences: false)
+        var text: String = original.parts(between: "\n")
             .map { renamed(String($0)) }.joined(separator: "\n")
         let phrases: [String] = ManagerName.phrases.filter { $0.theirs.starts(with: theirs) && $0.theirs != theirs }
             .map { $0.theirs.dropFirst(theirs.count).joined(separator: " ") }

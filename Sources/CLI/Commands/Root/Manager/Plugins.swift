@@ -3,6 +3,7 @@ internal import APIClient
 internal import Console
 internal import FoundationEssentials
 internal import Glibc
+internal import Idioms
 
 /// Finds the programs named `hivemind-NAME` and `mllm-NAME` in the user's plugin directory and in PATH.
 struct Plugins: Sendable {
@@ -52,7 +53,7 @@ struct Plugins: Sendable {
         var seen: Set<String> = []
         for directory in directories where seen.insert(Self.resolved(directory)).inserted {
             // PATH may name directories that do not exist or cannot be read.
-            let files: [String] = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+            let files: [String] = directoryEntries(directory)
             for file in files.sorted() {
                 guard let prefix = prefixes.first(where: { file.hasPrefix($0) }) else { continue }
                 var plugin: Plugin = Plugin(name: String(file.dropFirst(prefix.count)), path: "\(directory)/\(file)")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CommandSupport
 internal import Console
+internal import Idioms
 internal import Parse
 
 /// Commands as fingers know them from docker, docker compose and kubectl, in the words of this program. Looked at only where there is
@@ -106,7 +107,7 @@ enum DockerVerbs {
     ) -> (flags: [(name: String, value: String)], rest: ArraySlice<String>)? {
         var rest = words, flags: [(name: String, value: String)] = []
         while let word = rest.first, word.hasPrefix("-") {
-            let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+            let parts = word.parts(between: "=", maxSplits: 1).map(String.init)
             rest = rest.dropFirst()
             let names = ["-f": "--file", "-p": "--project-name"]
             let name = names[parts[0]] ?? parts[0]
