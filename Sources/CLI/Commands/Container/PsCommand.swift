@@ -16,9 +16,7 @@ package struct PsCommand: WatchableVerb {
               hivemind ps web --all -o wide
             """)
 
-    @Argument(
-        help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.",
-        completion: .custom(completeTargets))
+    @Argument(help: .taskTarget, completion: .custom(completeTargets))
     var targets: [String] = []
     @Option(name: .customLong("name"), help: .hidden) package var name: String?
     @Flag("Also show stopped and failed tasks.", short: "a")

@@ -16,9 +16,7 @@ package struct LogsCommand: AsyncParsableCommand {
         examples: "logs web -f", "logs web.2 shop/db --since 10m", "logs --all --grep 'error|timeout' --tail 20",
         "logs web --previous")
 
-    @Argument(
-        help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.",
-        completion: .custom(completeTargets))
+    @Argument(help: .taskTarget, completion: .custom(completeTargets))
     var targets: [String] = []
     @Flag("Show the logs of all apps, or of all apps in --namespace.", short: "a")
     var all = false

@@ -18,7 +18,7 @@ package struct TopCommand: AsyncParsableCommand {
             """,
         examples: "top web", "top web.2 pid user rss args")
 
-    @Argument(help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.", completion: .custom(completeTargets))
+    @Argument(help: .taskTarget, completion: .custom(completeTargets))
     package var target: String?
     @Argument(help: ArgumentHelp("Columns to show for each process.", valueName: "column"))
     package var columns: [String] = []

@@ -141,4 +141,6 @@ extension NameSpecification {
 
 extension ArgumentHelp {
     package static var skipPrompt: Self { "Do not ask for confirmation." }
+    package static var commandOverride: Self { "Command and arguments, after --, that override the image's command." }
+    package static var taskTarget: Self { "APP, APP/SERVICE, APP.N (replica N) or a task ID." }
 }

@@ -55,7 +55,7 @@ package struct AppDeploy: AsyncParsableCommand {
     @OptionGroup package var global: GlobalOptions
     @OptionGroup package var scope: NamespaceOption
 
-    @Argument(parsing: .postTerminator, help: "Command and arguments, after --, that override the image's command.")
+    @Argument(parsing: .postTerminator, help: .commandOverride)
     package var command: [String] = []
 
     package init() {}

@@ -45,9 +45,7 @@ struct AppPlan: AsyncParsableCommand {
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption
 
-    @Argument(
-        parsing: .postTerminator,
-        help: ArgumentHelp("Command and arguments, after --, that override the image's command."))
+    @Argument(parsing: .postTerminator, help: .commandOverride)
     var command: [String] = []
 
     mutating func validate() throws { try environment.choose(&scope) }

@@ -41,7 +41,7 @@ struct AppUpdate: AsyncParsableCommand {
     @OptionGroup var global: GlobalOptions
     @OptionGroup var scope: NamespaceOption
 
-    @Argument(parsing: .postTerminator, help: "Command and arguments, after --, that override the image's command.")
+    @Argument(parsing: .postTerminator, help: .commandOverride)
     var command: [String] = []
 
     /// A write that came after somebody else's is made again on the new version, so many times at most.

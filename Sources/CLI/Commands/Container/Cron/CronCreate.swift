@@ -46,7 +46,7 @@ struct CronCreate: AsyncParsableCommand {
     @OptionGroup var global: GlobalOptions
     @OptionGroup var dry: DryRunOption
     @OptionGroup var scope: NamespaceOption
-    @Argument(parsing: .postTerminator, help: "Command and arguments, after --, that override the image's command.")
+    @Argument(parsing: .postTerminator, help: .commandOverride)
     var command: [String] = []
 
     func run() async throws {

@@ -40,7 +40,7 @@ struct JobRun: AsyncParsableCommand {
     @OptionGroup var global: GlobalOptions
     @OptionGroup var dry: DryRunOption
     @OptionGroup var scope: NamespaceOption
-    @Argument(parsing: .postTerminator, help: "Command and arguments, after --, that override the image's command.")
+    @Argument(parsing: .postTerminator, help: .commandOverride)
     var command: [String] = []
 
     func run() async throws {

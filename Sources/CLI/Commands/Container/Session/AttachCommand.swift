@@ -17,9 +17,7 @@ package struct AttachCommand: AsyncParsableCommand {
             """,
         examples: "attach web", "attach web.2 --sig-proxy=false")
 
-    @Argument(
-        help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.",
-        completion: .custom(completeTargets))
+    @Argument(help: .taskTarget, completion: .custom(completeTargets))
     var target: String
     @Option(
         name: .customLong("sig-proxy"),

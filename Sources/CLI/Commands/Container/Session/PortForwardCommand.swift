@@ -16,7 +16,7 @@ package struct PortForwardCommand: AsyncParsableCommand {
             """,
         examples: "port-forward db 5432", "port-forward web.2 8080:80")
 
-    @Argument(help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.", completion: .custom(completeTargets))
+    @Argument(help: .taskTarget, completion: .custom(completeTargets))
     var target: String
     @Argument(
         help: ArgumentHelp("Local port and container port; `:80` picks a free local port.", valueName: "[[local]:]port")

@@ -16,7 +16,7 @@ package struct ShellCommand: AsyncParsableCommand {
               hivemind shell db.2 --user postgres
             """, aliases: ["sh"])
 
-    @Argument(help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.", completion: .custom(completeTargets))
+    @Argument(help: .taskTarget, completion: .custom(completeTargets))
     var target: String
     @Option("User to run the shell as.", valueName: "user[:group]", short: "u")
     var user: String?
