@@ -43,7 +43,8 @@ package final class NodeImages: Sendable {
         let (calls, holders) = (directory.calls, await directory.holders(of: reference))
         var survey = ImageSurvey()
         do {
-            for (node, answer) in try await calls.askOthers(ImageCall.image(reference), among: holders, deadline: limit) {
+            for (node, answer) in try await calls.askOthers(ImageCall.image(reference), among: holders, deadline: limit)
+            {
                 switch answer {
                 case .success(let answer):
                     survey.manifest = survey.manifest ?? answer.manifest.map { Array($0) }

@@ -43,7 +43,10 @@ enum RecordImport: Sendable {
         ("database", .database),
         ("volume_standby", .standby),
         // These belong to old nodes or tasks.
-        ("discovery_node node_addresses node_images resize_failures container-exit service_roles model_status", .leftOut),
+        (
+            "discovery_node node_addresses node_images resize_failures container-exit service_roles model_status",
+            .leftOut
+        ),
         // These follow the old log. Users of single sign-on log in again.
         ("audit audit_target event horizon resource_change resource_large_change oidc_session", .leftOut),
         ("ui_login", .leftOut),
