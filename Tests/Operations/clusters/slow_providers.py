@@ -291,20 +291,19 @@ class Providers(NodeTest):
 
 class ImagesOfALargeCluster(NodeTest):
     def test_a_node_finds_the_imports_of_the_others(self):
-        cluster, archive = self.cluster(3), image_archive("hello")
-        # No simulated registry has a repository with the name `missing`.
-        cluster[1].cli("image", "import", archive, "--name", "early/missing:1")
+        cluster = self.real_cluster(3)
+        cluster[1].cli("image", "import", image_archive())
         while len(cluster.nodes) < 12:
             cluster.join(cluster.new_node().start())
         cluster.settled()
         entries = {"sql": "SELECT count(*) FROM feature_records WHERE kind = 'node_images'"}
         eventually(lambda: cluster[0].api("POST", "/v1/query", entries)["rows"] == [[12]], "an entry for each node")
-        cluster[10].cli("deploy", "early", "--image", "early/missing:1", "--replicas", "3")
-        cluster[11].cli("image", "import", archive, "--name", "late/missing:1")
-        cluster[9].cli("deploy", "late", "--image", "late/missing:1", "--replicas", "3")
-        cluster[11].cli("image", "tag", "late/missing:1", "tagged/missing:1")
-        cluster[8].cli("deploy", "tagged", "--image", "tagged/missing:1")
-        self.assertIn("other/missing", cluster[8].cli("deploy", "no", "--image", "other/missing:1", code=None).stderr)
+        cluster[10].cli("deploy", "early", "--image", IMAGE, "--replicas", "3")
+        cluster[11].cli("image", "import", image_archive(tag="2.0"))
+        cluster[9].cli("deploy", "late", "--image", "hivemind/hello:2.0", "--replicas", "3")
+        cluster[11].cli("image", "tag", "hivemind/hello:2.0", "tagged:1")
+        cluster[8].cli("deploy", "tagged", "--image", "tagged:1", "--replicas", "3")
+        self.assertEqual([task["state"] for task in cluster[0].json("ps")["items"]], ["running"] * 9)
 
 
 class Growth(NodeTest):
