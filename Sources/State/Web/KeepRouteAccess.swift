@@ -22,7 +22,9 @@ extension StateView {
                 let index = specs.firstIndex(where: { $0.routes?.contains(taker) == true })
             else { continue }
             var route: DeclaredRoute = taker
-            if !route.spec.hasLogin {
+            // The rollback of a failed deploy removes the login service that came with it. The site must work as before.
+            let login: ServiceRow? = try ForwardAuth(now, in: row.namespace).flatMap(service(behind:))
+            if !route.spec.hasLogin, login?.removed != true {
                 (route.spec.users, route.keepsUsers) = (now.users, old?.keepsUsers)
                 (route.spec.forwardAuth, route.keepsForwardAuth) = (now.forwardAuth, old?.keepsForwardAuth)
                 route.spec.forwardAuthHeaders = now.forwardAuthHeaders

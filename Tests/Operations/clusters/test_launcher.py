@@ -165,6 +165,7 @@ class Launcher(LauncherTest):
     def test_a_command_that_cannot_work_says_so(self):
         self.assertIn("does not work through the launcher", self.launch("uninstall", code=2))
         self.assertIn("through the launcher", self.launch("admin", "backup", "state.tar", code=2))
+        self.assertIn("backup data - > data.tar", self.launch("volume", "backup", "data", code=2))
         self.assertIn("does not exist", self.launch("ps", "--context", "other", code=6))
         self.assertIn("cannot log in", self.launch("context", "create", "b", "--ssh", "hmt-nobody@edge", code=3))
         self.assertEqual(self.launch("context", "ls"), "* far edge\n")

@@ -105,6 +105,31 @@ class Environments(NodeTest):
         self.up("staging")
         self.assertEqual(self.logins(), {"": None})
 
+    def add_login_service(self, others=""):
+        login = "  login: {image: 'login:1', restart: always}\n" + others
+        self.write("compose.yaml", COMPOSE % f"{self.app}, forward_auth: 'http://login/'" + login)
+
+    def test_a_failed_deploy_takes_its_login_service_and_the_login_back(self):
+        self.up("staging")
+        self.add_login_service("  late: {image: 'web:1', restart: always, command: [crash], depends_on: [web, login]}")
+        self.up("staging", code=9)
+        self.assertEqual(self.logins(), {"": None})
+
+    def test_a_rollback_that_would_remove_the_login_service_is_refused(self):
+        self.up("staging")
+        self.add_login_service()
+        self.up("staging")
+        refusal = self.one.cli("rollback", self.app, "--namespace", "staging", code=7).stderr
+        self.assertIn("lacks service `login`", refusal)
+        self.assertEqual(self.logins(), {"": "http://login/"})
+
+    def test_an_app_in_the_default_namespace_takes_the_images_of_staging(self):
+        self.one.cli("up", "-f", self.folder / "compose.yaml")
+        self.up("staging", env={"TAG": "7"})
+        self.assertIn("leave out --environment", self.up("production", "--images-from", "staging", code=7).stderr)
+        self.one.cli("up", "-f", self.folder / "compose.yaml", "--images-from", "staging")
+        self.assertEqual(self.service("default")["spec"]["image_digest"], self.service("staging")["spec"]["image_digest"])
+
     def roll_back(self):
         said = self.one.cli("rollback", self.app, "--namespace", "staging").stderr
         self.assertRegex(said, r"keeps its login or address list; .* --reset")

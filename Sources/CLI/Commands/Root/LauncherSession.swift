@@ -104,7 +104,7 @@ enum LauncherSession {
             }
             return .usage(
                 "through the launcher, this command cannot use a file of your computer",
-                hint: "pass - in place of the file and use a pipe or a redirection, or run the command on a node")
+                hint: "run the command on a node; for a single file, pass - and use a pipe or a redirection")
         }
         terminal.write = { node.write(Laptop.withoutRoot($0)) }
         terminal.writeError = { node.writeError(Laptop.withoutRoot($0)) }

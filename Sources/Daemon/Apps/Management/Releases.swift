@@ -102,6 +102,15 @@ package struct Releases: Sendable {
             (view: StateView) -> ([ServiceSpec], [ServiceSpec], [Reason]) in
             var specs: [ServiceSpec] = spec.services
             let kept: [Reason] = try view.keepAccess(in: &specs, of: key).map { Reason(.rolledBack, $0) }
+            for route in specs.flatMap({ $0.routes ?? [] }) {
+                guard let login = try ForwardAuth(route.spec, in: key.namespace).flatMap(view.service(behind:)),
+                    login.app == key, !specs.contains(where: { $0.name == login.name })
+                else { continue }
+                throw Problem(
+                    .conflict,
+                    "release \(target.number) lacks service `\(login.name)`, which is the login of \(route.address)",
+                    hint: "deploy the old version with that service, or first remove `forward_auth` from the route")
+            }
             return (try view.services(of: key).filter { !$0.removed }.map(\.spec), specs, kept)
         }
         // A rollback keeps the number of replicas.

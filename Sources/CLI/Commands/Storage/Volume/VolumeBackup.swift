@@ -112,6 +112,11 @@ struct VolumeBackup: AsyncParsableCommand {
             throw CLIError.usage(
                 "cannot write a tar stream to a terminal", hint: "specify a file, or redirect the output")
         }
+        guard file == "-" || terminal.laptopPath == nil else {
+            throw CLIError.usage(
+                "through the launcher, a backup goes to standard output",
+                hint: "hivemind volume backup \(name) -\(scope.flag) > \(name).tar")
+        }
         let path = terminal.absolutePath(file)
         guard force || file == "-" || access(path, F_OK) != 0 else { throw CLIError.fileExists(path) }
         let pause = VolumePause(client: client, terminal: terminal, volume: name, stops: stop)

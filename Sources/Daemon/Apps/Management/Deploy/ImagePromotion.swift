@@ -135,7 +135,9 @@ extension Deployer {
     {
         do { return try await body() } catch var problem as Problem {
             guard let name: String = request.services.environment else { throw problem }
-            if problem.subject?.kind == "domain" {
+            if problem.subject?.kind == "domain", name == "production", problem.owner?.name == "default" {
+                problem.advice = "if your production runs in namespace `default`, leave out --environment"
+            } else if problem.subject?.kind == "domain" {
                 problem.advice = """
                     give this environment its own `x-hivemind: {routes: [...]}` in compose.\(name).yaml, or use a host \
                     without a dot, which gets a name in each environment
