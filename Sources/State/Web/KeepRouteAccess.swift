@@ -35,9 +35,9 @@ extension StateView {
             route.address = address
             let others: [DeclaredRoute] = (specs[index].routes ?? []).filter { $0.address != address }
             specs[index].setRoutes(others + [route])
-            notes.append(
-                "\(address) keeps its login or address list; to remove it, run "
-                    + "`hivemind route create \(address) --reset --app \(key.argument)`")
+            let reset: FixAction = FixAction(
+                .routeCreate, [address], namespace: key.namespace, options: [("reset", ""), ("app", key.name)])
+            notes.append("\(address) keeps its login or address list; to remove it: \(reset.command)")
         }
         return notes
     }

@@ -128,7 +128,9 @@ class Environments(NodeTest):
         self.up("staging", env={"TAG": "7"})
         self.assertIn("leave out --environment", self.up("production", "--images-from", "staging", code=7).stderr)
         self.one.cli("up", "-f", self.folder / "compose.yaml", "--images-from", "staging")
-        self.assertEqual(self.service("default")["spec"]["image_digest"], self.service("staging")["spec"]["image_digest"])
+        self.assertEqual(
+            self.service("default")["spec"]["image_digest"], self.service("staging")["spec"]["image_digest"]
+        )
 
     def roll_back(self):
         said = self.one.cli("rollback", self.app, "--namespace", "staging").stderr
