@@ -112,7 +112,7 @@ class Environments(NodeTest):
     def test_a_failed_deploy_takes_its_login_service_and_the_login_back(self):
         self.up("staging")
         self.add_login_service("  late: {image: 'web:1', restart: always, command: [crash], depends_on: [web, login]}")
-        self.up("staging", code=9)
+        self.up("staging", code=8)
         self.assertEqual(self.logins(), {"": None})
 
     def test_a_rollback_that_would_remove_the_login_service_is_refused(self):
