@@ -105,20 +105,7 @@ public struct AddressBook: Hashable, Sendable {
 }
 
 extension StateView {
-    /// Leaves out the record of a machine that is still joining.
-    public func addressBook() throws -> AddressBook {
-        var book = AddressBook([:])
-        var addresses: [NodeID: String] = [:]
-        for row in try db.rows("SELECT id, address FROM nodes") {
-            addresses[NodeID(row.text("id"))] = row.text("address")
-        }
-        for record in try list(NodeAddresses.records) {
-            guard let address = addresses[record.key] else { continue }
-            book.records[record.key] = record.value
-            book.clusterAddresses[record.key] = IPv4Address(address)
-        }
-        return book
-    }
+    public func addressBook() throws -> AddressBook { try NodeLocations(self).book }
 
     /// All nodes, with the addresses at which the node `own` reaches them.
     public func nodes(seenFrom own: NodeID) throws -> [NodeRow] {

@@ -39,17 +39,5 @@ extension StateView {
         return keys
     }
 
-    /// All other nodes as the overlay of this one leads to them, by name.
-    public func remoteNodes(of own: NodeID, in book: AddressBook? = nil) throws -> [RemoteNode] {
-        let keys = try nodeKeys()
-        let book: AddressBook = try book ?? addressBook()
-        return try nodes().filter { $0.id != own && !$0.peerAddress.isEmpty }.compactMap { node in
-            let path: PrivatePath? = book.path(from: own, to: node.id)
-            guard let address = path?.remote ?? IPv4Address(node.address) else { return nil }
-            var remote = RemoteNode(
-                id: node.id, address: address, subnet: node.subnet, name: node.name, encrypted: keys[node.id])
-            remote.source = path?.local
-            return remote
-        }
-    }
+    public func remoteNodes(of own: NodeID) throws -> [RemoteNode] { try NodeLocations(self).remotes(of: own) }
 }

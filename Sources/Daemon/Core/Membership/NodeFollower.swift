@@ -62,6 +62,8 @@ package final class NodeFollower: Service {
     private let newsInput: AsyncStream<Void>.Continuation
     private let encryption: Mutex<EncryptionProgress> = Mutex(EncryptionProgress())
     private let inForce = Atomic<UInt64>(0)
+    /// The next round reads all rows again, and repairs the kernel's overlay.
+    private let isRepairDue: Atomic<Bool> = Atomic(false)
     private let proxy: Mutex<Proxy> = Mutex(Proxy())
     private let sharedIPv6: Mutex<SharedIPv6> = Mutex(SharedIPv6())
 
@@ -138,6 +140,7 @@ package final class NodeFollower: Service {
             await withDiscardingTaskGroup { group in
                 group.addTask { [self] in
                     while !Task.isCancelled {
+                        isRepairDue.store(true, ordering: .relaxed)
                         nodesChanged()
                         try? await Task.sleep(for: Self.lookInterval)
                     }
@@ -182,15 +185,23 @@ package final class NodeFollower: Service {
         var refused: [RefusedNode] = []
         var prepared = overlayFault.withLock { $0 } == nil ? network : nil
         var stage: EncryptionStage = network.overlay?.encryptionStage ?? .off
+        var applied: (known: Known, index: UInt64)?
         for await _ in changes {
-            // Each round reads all nodes, so the changes of a large cluster gather.
+            // The changes of a large cluster gather.
             let pause: Int64 = core.consensus.size.pauseMilliseconds
             if pause > 0 { try? await Task.sleep(for: .milliseconds(pause)) }
             var progress = EncryptionProgress()
             defer { encryption.withLock { $0 = progress } }
             do {
-                let known = try await read()
-                let (nodes, goneNow, membership) = (known.nodes, known.removed, known.membership)
+                let last = isRepairDue.exchange(false, ordering: .relaxed) ? nil : applied
+                applied = nil
+                let (known, index) = try await read(from: last.map { ($0.known.locations, $0.index) })
+                if known.membership.isVoter(cluster.own.id) { keysInput.yield() }
+                if known == last?.known {
+                    (applied, progress.index, progress.answer.stage) = ((known, index), index, stage)
+                    continue
+                }
+                let (nodes, goneNow) = (known.nodes, known.removed)
                 ProxyExceptions.keep(nodes: nodes + nodes.map { known.addresses.row($0, seenFrom: own) })
                 core.consensus.size = ClusterSize(nodes: nodes.count)
                 // Before its first entry of a cluster a node knows only what it was told when it came.
@@ -216,11 +227,11 @@ package final class NodeFollower: Service {
                 }
                 // A state that is behind must not undo encryption.
                 stage = max(known.settings.encryptionStage, stage.sendsEncrypted ? stage : .off)
-                progress.index = known.index
+                progress.index = index
                 network.overlay?.encryption = stage == .off ? nil : try files.ensureTrafficKey()
                 network.overlay?.encryption?.stage = stage
                 // One that has just come says its key in a moment.
-                let remotes = known.remotes.filter { !stage.sendsEncrypted || $0.encrypted != nil }
+                let remotes = known.locations.remotes(of: own).filter { !stage.sendsEncrypted || $0.encrypted != nil }
                 if prepared != network {
                     // After a failure, the kernel has neither the old nor the new settings.
                     prepared = nil
@@ -236,7 +247,8 @@ package final class NodeFollower: Service {
                 }
                 refused = refusedNow
                 progress.answer.stage = stage
-                if membership.isVoter(cluster.own.id) { keysInput.yield() }
+                // The next cluster's state may have lower indexes.
+                if !known.isSucceeding { applied = (known, index) }
             } catch {
                 progress.answer.fault = reason(for: error)
                 log.warning("cannot apply changes to the list of nodes", metadata: ["error": "\(error)"])
@@ -262,7 +274,7 @@ package final class NodeFollower: Service {
 
     /// Call it before the transport listens. Otherwise it would reject the nodes that joined after this one.
     package func loadPeers() async throws {
-        let known = try await read()
+        let known = try await read().known
         if !known.isSucceeding, known.nodes.contains(where: { $0.id == own }) { replacePeers(with: known) }
     }
 
@@ -277,7 +289,7 @@ package final class NodeFollower: Service {
         Task { [self] in
             do {
                 try await Task.sleep(for: pause)
-                replacePeers(with: try await read())
+                replacePeers(with: try await read().known)
             } catch {
                 log.warning(
                     "cannot update the peer list; removed nodes stay connected until the next change",
@@ -286,8 +298,8 @@ package final class NodeFollower: Service {
         }
     }
 
-    private struct Known {
-        var nodes: [NodeRow]
+    private struct Known: Equatable {
+        var locations: NodeLocations
         /// Member ids that never come back.
         var removed: Set<MemberID>
         var membership: Membership
@@ -296,23 +308,21 @@ package final class NodeFollower: Service {
         /// All this is of that one still.
         var isSucceeding: Bool
         var settings: ClusterSettings
-        var remotes: [RemoteNode]
-        var addresses: AddressBook
-        var index: UInt64
+
+        var nodes: [NodeRow] { locations.nodes }
+        var addresses: AddressBook { locations.book }
     }
 
-    private func read() async throws -> Known {
-        try await state.read { [own] view in
+    private func read(from old: (NodeLocations, UInt64)? = nil) async throws -> (known: Known, index: UInt64) {
+        try await state.read { view in
             let meta = try view.meta()
             let membership = meta.configuration.membership
-            let book: AddressBook = try view.addressBook()
-            return Known(
-                nodes: try view.nodes(),
+            let known = Known(
+                locations: try NodeLocations(view, from: old),
                 removed: Set(try view.removedNodes().map(\.member)).union(membership.removed), membership: membership,
                 formerCluster: meta.previousClusterID.isEmpty ? nil : meta.previousClusterID,
-                isSucceeding: meta.isSucceeding, settings: try view.settings(),
-                remotes: try view.remoteNodes(of: own, in: book),
-                addresses: book, index: meta.appliedIndex)
+                isSucceeding: meta.isSucceeding, settings: try view.settings())
+            return (known, meta.appliedIndex)
         }
     }
 
