@@ -7,20 +7,21 @@ extension StateView {
     /// Adds the logins and address lists that are in force to the routes of a rollback that lack them.
     /// - Returns: a warning for each such route.
     public func keepAccess(in specs: inout [ServiceSpec], of key: ObjectKey) throws -> [String] {
-        guard try StateMachine.level(db) >= .level9 else { return [] }
+        guard try StateMachine.level(db) >= .level9, !specs.isEmpty else { return [] }
         let present: [DeclaredRoute] = try services(of: key).flatMap { $0.spec.routes ?? [] }
+        let rows: [WebRouteRow] = try webRoutes(to: key).filter { $0.app == key }
+        let manual: [DeclaredRoute] = rows.map { DeclaredRoute(address: $0.address.description, spec: $0.spec) }
+            .filter { route in !present.contains { $0.address == route.address } }
         var notes: [String] = []
-        for row in try webRoutes(to: key) where row.app == key {
+        for row in rows {
             let (address, now): (String, WebRouteSpec) = (row.address.description, row.spec)
             let old: DeclaredRoute? = present.first { $0.address == address }
-            // The same route, or the nearest one above it, which would get its requests.
-            let takers: [DeclaredRoute] = specs.flatMap { $0.routes ?? [] }.filter {
-                "\(address)/".hasPrefix("\($0.address)/") || address.hasPrefix("\($0.address)#")
-            }
-            guard let taker = takers.max(by: { $0.address < $1.address }),
-                try taker.address == address || (now.hasLogin || now.allow != nil) && routeOwners(row.address) == [key],
-                let index = specs.firstIndex(where: { $0.routes?.contains(taker) == true })
+            let remaining: [DeclaredRoute] = specs.flatMap { $0.routes ?? [] } + (old == nil ? [] : manual)
+            let wildcard: String = row.address.wildcard + address.dropFirst(row.address.domain.count)
+            guard let taker = Self.taker(of: address, in: remaining) ?? Self.taker(of: wildcard, in: remaining),
+                try taker.address == address || (now.hasLogin || now.allow != nil) && routeOwners(row.address) == [key]
             else { continue }
+            let index: Int = specs.firstIndex { $0.name == taker.spec.service ?? now.service } ?? 0
             var route: DeclaredRoute = taker
             // The rollback of a failed deploy removes the login service that came with it. The site must work as before.
             let login: ServiceRow? = try ForwardAuth(now, in: row.namespace).flatMap(service(behind:))
@@ -32,7 +33,7 @@ extension StateView {
             if route.spec.allow == nil { (route.spec.allow, route.keepsAllow) = (now.allow, old?.keepsAllow) }
             if route.spec.public == true { route.spec.public = now.public }
             guard route.spec != taker.spec else { continue }
-            route.address = address
+            (route.address, route.spec.service, route.spec.shares) = (address, specs[index].name, nil)
             let others: [DeclaredRoute] = (specs[index].routes ?? []).filter { $0.address != address }
             specs[index].setRoutes(others + [route])
             let reset: FixAction = FixAction(
@@ -40,6 +41,12 @@ extension StateView {
             notes.append("\(address) keeps its login or address list; to remove it: \(reset.command)")
         }
         return notes
+    }
+
+    /// The same route, or the nearest one above it, which would get its requests.
+    private static func taker(of address: String, in routes: [DeclaredRoute]) -> DeclaredRoute? {
+        routes.filter { "\(address)/".hasPrefix("\($0.address)/") || address.hasPrefix("\($0.address)#") }
+            .max { $0.address < $1.address }
     }
 }
 

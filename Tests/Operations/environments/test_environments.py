@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`--environment`, `--images-from` and `up --archive` on a simulated node."""
 
+import re
 import tarfile
 
 from git_servers import Repository
@@ -93,6 +94,30 @@ class Environments(NodeTest):
         self.write("compose.yaml", COMPOSE % admin)
         self.up("staging")
         self.assertEqual(self.roll_back(), {"/admin": "http://web/", "": None})
+
+    def test_a_rollback_keeps_the_login_of_a_path_below_a_manual_route(self):
+        for manual in (f"{self.app}.example.com", f"*.{self.app}.test"):
+            with self.subTest(manual):
+                self.write("compose.yaml", COMPOSE.replace("[{domain: %s, port: 80}]", "[]"))
+                self.up("staging")
+                self.one.cli("route", "create", manual, "--app", self.app, "--port", "80", "--namespace", "staging")
+                self.write("compose.yaml", COMPOSE % f"{manual.replace('*', 'a')}/admin, forward_auth: 'http://web/'")
+                self.up("staging")
+                self.assertEqual(self.roll_back(), {"/admin": "http://web/", "": None})
+
+    def test_a_rollback_keeps_an_address_list_until_the_route_is_reset(self):
+        self.up("staging")
+        self.write("compose.yaml", COMPOSE % f"{self.app}, allow: [192.0.2.0/24]")
+        self.up("staging")
+        said = self.one.cli("rollback", self.app, "--namespace", "staging").stderr
+
+        def lists():
+            routes = self.one.api("GET", "/v1/routes?consistency=linearizable")["items"]
+            return [route.get("allow") for route in routes if route["app"] == self.app]
+
+        self.assertEqual(lists(), [["192.0.2.0/24"]])
+        self.one.cli(*re.search("to remove it: hivemind (.*)", said)[1].split(), "--port", "80")
+        self.assertEqual(lists(), [None])
 
     def test_a_rollback_keeps_the_login_of_a_domain_until_it_is_removed(self):
         self.up("staging")
