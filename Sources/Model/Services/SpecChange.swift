@@ -71,7 +71,9 @@ public struct SpecChange: Hashable, Codable, Sendable {
             let word = String(change.field.prefix { $0 != " " && $0 != "." })
             return SpecFields.plurals[word] ?? word
         }
-        for group in Set(groups).subtracting(["image", "image_digest", "replicas"]).sorted() { phrases.append(group) }
+        for group in Set(groups).subtracting(["image", "image_digest", "image_owner", "replicas"]).sorted() {
+            phrases.append(group)
+        }
         return phrases
     }
 }
