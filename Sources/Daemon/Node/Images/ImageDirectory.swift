@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerRuntime
+internal import Logging
 internal import Model
 internal import Replication
 internal import Store
@@ -24,6 +25,10 @@ final class ImageDirectory: NodeLoop {
     }
 
     var pace: Pace { .state(every: .seconds(2), core.proposals) }
+
+    func report(_ error: any Error) {
+        calls.log.debug("cannot record the images of this node", metadata: ["error": "\(error)"])
+    }
 
     private static func hash(_ image: String) -> UInt64 {
         StableHash.of(((try? ImageReference(image))?.name ?? image).utf8) % 4093
