@@ -30,7 +30,7 @@ package struct AppStart: AsyncParsableCommand {
     }
 }
 
-/// Runs `app start` and `app restart`.
+/// Runs `app stop`, `app start` and `app restart`.
 struct AppLauncher {
     var apps: AppNamesArgument
     var part: ServiceChoice
@@ -43,19 +43,27 @@ struct AppLauncher {
         let started = terminal.elapsed()
         let words = try apps.requiredOrLocal(terminal)
         let (client, output) = try global.connect(scope)
-        let given = try await AppWords.resolve(words, action == .start ? .start : .restart, client, terminal)
+        let given = try await AppWords.resolve(words, .init(rawValue: action.rawValue) ?? .restart, client, terminal)
         if let parts = try part.parts(given) {
             let life = ServiceLife(client: client, output: output, action: action)
             return try await life.run(parts, wait: wait, started: started)
         }
+        let timeout = try wait.limit()
         let known = given.count > 1 ? try await KnownApps(given, client) : nil
         let names = known?.names ?? given
         var answers: [Answer<AppView>] = []
         try await DryRun.each(names) { answers.append(try await action.send(to: $0, client)) }
         for (name, answer) in zip(names, answers) {
-            let outcome = RolloutOutcome(client: client, output: output, app: name, verb: action.rawValue)
-            try await outcome.finish(answer, wait: wait, started: started)
+            if action == .stop {
+                let watch = RolloutWatch(
+                    client: client, app: name, terminal: terminal, timeout: timeout, started: started)
+                try await finishStop(answer, watch, of: name, output)
+            } else {
+                let outcome = RolloutOutcome(client: client, output: output, app: name, verb: action.rawValue)
+                try await outcome.finish(answer, wait: wait, started: started)
+            }
         }
         try known?.end()
+        if action == .stop { output.next("app start \(names.joined(separator: " "))") }
     }
 }

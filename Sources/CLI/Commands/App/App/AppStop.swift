@@ -27,40 +27,26 @@ package struct AppStop: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let terminal = Terminal.current
-        let started = terminal.elapsed()
-        let words = try apps.requiredOrLocal(terminal)
-        let (client, output) = try global.connect(scope)
-        let given = try await AppWords.resolve(words, .stop, client, terminal)
-        if let parts = try part.parts(given) {
-            let life = ServiceLife(client: client, output: output, action: .stop)
-            return try await life.run(parts, wait: wait, started: started)
-        }
-        let timeout = try wait.limit()
-        let known = given.count > 1 ? try await KnownApps(given, client) : nil
-        let names = known?.names ?? given
-        var answers: [Answer<AppView>] = []
-        try await DryRun.each(names) { name in
-            answers.append(try await client.call(AppAPI.stop, name))
-        }
-        for (index, name) in names.enumerated() where !wait.isNotWaiting {
-            let watch = RolloutWatch(client: client, app: name, terminal: terminal, timeout: timeout, started: started)
-            let told = answers[index]
-            answers[index] = try await terminal.wait(
+        try await AppLauncher(apps: apps, part: part, wait: wait, global: global, scope: scope).run(.stop)
+    }
+}
+
+extension AppLauncher {
+    /// Waits until the app has stopped, and reports it.
+    func finishStop(_ told: Answer<AppView>, _ watch: RolloutWatch, of name: String, _ output: Output) async throws {
+        var answer: Answer<AppView> = told
+        if !wait.isNotWaiting {
+            answer = try await output.terminal.wait(
                 interrupted: "stopped waiting; the tasks of `\(name)` are still stopping",
                 hint: "run `hivemind ps \(name)\(output.context)` to see their progress"
             ) {
                 try await watch.stopped(told)
             }
         }
-        for (name, answer) in zip(names, answers) {
-            let result =
-                answer.value.status != .stopped
-                ? "was started again in the meantime" : wait.isNotWaiting ? "is being stopped" : "is stopped"
-            try output.report(answer, name: name, "app `\(name)` \(result)")
-            if !wait.isNotWaiting, let reason = answer.value.reason { output.note(reason.message.printable) }
-        }
-        try known?.end()
-        output.next("app start \(names.joined(separator: " "))")
+        let result =
+            answer.value.status != .stopped
+            ? "was started again in the meantime" : wait.isNotWaiting ? "is being stopped" : "is stopped"
+        try output.report(answer, name: name, "app `\(name)` \(result)")
+        if !wait.isNotWaiting, let reason = answer.value.reason { output.note(reason.message.printable) }
     }
 }
