@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+@testable internal import Raft
 
 extension RaftNode {
     /// Hashes everything that decides what this member will do, so that an exploration recognises a state it has seen. Left
     /// out are election timeouts and randomness, and what no exploration drives: loads, snapshots, reads and transfers.
-    public func hashState(into hasher: inout Hasher) {
+    func hashState(into hasher: inout Hasher) {
         hasher.combine(role)
         hasher.combine(term)
         hasher.combine(vote)
