@@ -74,11 +74,7 @@ extension DaemonConfigInit: DaemonTool {
 
     /// The file appears whole or not at all.
     private func write(_ text: String, to path: String) throws {
-        var target: String = path
-        if let resolved = realpath(path, nil) {
-            target = String(cString: resolved)
-            free(resolved)
-        }
+        let target: String = realPath(path) ?? path
         var directory: String = ""
         for part in target.split(separator: "/").dropLast() {
             directory += "/\(part)"

@@ -17,10 +17,7 @@ package enum ShippedArchive {
 
     /// After an upgrade, the link to the running program has the suffix " (deleted)", which `realpath` rejects.
     private static func resolved(_ path: String) -> String? {
-        if let real = realpath(path, nil) {
-            defer { free(real) }
-            return String(cString: real)
-        }
+        if let real = realPath(path) { return real }
         var bytes = [UInt8](repeating: 0, count: 4_096)
         let count = readlink(path, &bytes, bytes.count)
         return count > 0 ? String(decoding: bytes[..<count], as: UTF8.self) : nil

@@ -48,12 +48,7 @@ package struct Builder: Sendable {
 
     /// Resolves the links of a path. Nil if it does not exist, or leaves the directory.
     package static func path(_ path: String, inside directory: String) -> String? {
-        func resolved(_ path: String) -> String? {
-            guard let real = realpath(path, nil) else { return nil }
-            defer { free(real) }
-            return String(cString: real)
-        }
-        guard let base = resolved(directory), let real = resolved(path) else { return nil }
+        guard let base = realPath(directory), let real = realPath(path) else { return nil }
         return "\(real)/".hasBytePrefix("\(base)/") ? real : nil
     }
 

@@ -3,6 +3,7 @@ internal import BaseText
 internal import Compose
 internal import Glibc
 internal import Idioms
+internal import Programs
 
 /// A directory of the node, as a project sees it. The project can read no other file, and nothing that it stores
 /// depends on the directory's temporary path.
@@ -49,7 +50,7 @@ struct ConfinedFiles: Sendable {
     /// Whether a path stays below `root` when its symbolic links are followed. A missing path is judged by its parent.
     static func isInside(_ path: String, _ root: String) -> Bool {
         guard "\(path)/".hasBytePrefix("\(root)/"), !path.utf8.contains(0), path.utf8.count < 4_096,
-            let base: String = resolved(root)
+            let base: String = realPath(root)
         else { return false }
         var existing = path
         var info = stat()
@@ -58,13 +59,7 @@ struct ConfinedFiles: Sendable {
             existing = String(utf8: existing.utf8[..<slash])
         }
         // A broken link counts as outside, so that the result does not reveal which files the machine has.
-        guard let target = resolved(existing) else { return false }
+        guard let target = realPath(existing) else { return false }
         return "\(target)/".hasBytePrefix("\(base)/")
-    }
-
-    static func resolved(_ path: String) -> String? {
-        guard let buffer = realpath(path, nil) else { return nil }
-        defer { free(buffer) }
-        return String(cString: buffer)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
 internal import Model
+internal import Programs
 
 /// Where the control groups of a daemon's containers are in the trees of the machine.
 struct GroupPlace: Sendable {
@@ -11,11 +12,7 @@ struct GroupPlace: Sendable {
 
     /// - Parameter dataDirectory: what no other daemon has; it must be there.
     init(node: String, dataDirectory: String) {
-        var path = dataDirectory
-        if let real = realpath(dataDirectory, nil) {
-            path = String(cString: real)
-            free(real)
-        }
+        let path: String = realPath(dataDirectory) ?? dataDirectory
         // Below the node's name, by which uninstalling finds groups that are left.
         own = "\(node)/data-\(Digest.of(path.utf8).suffix(12))"
         self.node = node

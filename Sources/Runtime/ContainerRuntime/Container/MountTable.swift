@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CoreFoundation
-internal import Glibc
 internal import Idioms
+internal import Programs
 
 /// The mounts of this process, from `/proc/self/mountinfo`.
 struct MountTable: Sendable {
@@ -11,11 +10,7 @@ struct MountTable: Sendable {
 
     /// The mount that holds a path.
     func mount(of given: String) -> (point: String, isShared: Bool)? {
-        var path: String = given
-        if let real = realpath(given, nil) {
-            path = String(cString: real)
-            free(real)
-        }
+        let path: String = realPath(given) ?? given
         let escaped: String =
             path.parts(between: " ").joined(separator: "\\040") + "/"
         var found: (point: String, isShared: Bool)?

@@ -4,6 +4,7 @@ internal import Console
 internal import FoundationEssentials
 internal import Glibc
 internal import Idioms
+internal import Programs
 
 /// Finds the programs named `hivemind-NAME` and `mllm-NAME` in the user's plugin directory and in PATH.
 struct Plugins: Sendable {
@@ -81,9 +82,5 @@ struct Plugins: Sendable {
             == .typeRegular
     }
 
-    static func resolved(_ path: String) -> String {
-        guard let buffer = realpath(path, nil) else { return path }
-        defer { free(buffer) }
-        return String(cString: buffer)
-    }
+    static func resolved(_ path: String) -> String { realPath(path) ?? path }
 }

@@ -2,6 +2,7 @@
 internal import CLinux
 internal import Glibc
 internal import Model
+internal import Programs
 internal import Synchronization
 
 /// A directory, or one file, as it was at one instant. Names and metadata are in memory, and `KeptFile` has the contents.
@@ -75,9 +76,8 @@ package final class TreeSnapshot {
         of source: String, in directory: String, busy: Set<UInt> = [], baseline: Int = 0, descriptors: Int,
         copiesAll: Bool = false
     ) throws {
-        guard let resolved = realpath(source, nil) else { throw DeltaError("open `\(source)`", number: errno) }
-        defer { free(resolved) }
-        let parts: [Substring] = String(cString: resolved).split(separator: "/")
+        guard let resolved = realPath(source) else { throw DeltaError("open `\(source)`", number: errno) }
+        let parts: [Substring] = resolved.split(separator: "/")
         parent = try OpenFile(directory: "/\(parts.dropLast().joined(separator: "/"))")
         root = Node(Array((parts.last ?? ".").utf8).terminated, in: nil)
         (scratch, self.busy, batchMax) = (try OpenFile(directory: directory), busy, descriptors)

@@ -58,17 +58,16 @@ package struct HostPathFacts: Hashable, Codable, Sendable {
 
     /// Follows symbolic links, as a bind mount does. It blocks, and fails if the disk does.
     init?(at path: String) {
-        guard let real = realpath(path, nil) else {
+        guard let real = realPath(path) else {
             guard errno == ENOENT || errno == ENOTDIR else { return nil }
             self.init(path, .missing)
             return
         }
-        defer { free(real) }
         var status = stat()
         guard stat(real, &status) == 0 else { return nil }
         let type = status.st_mode & S_IFMT
         self.init(path, type == S_IFDIR ? .directory : type == S_IFREG ? .file : .special)
-        resolved = String(cString: real)
+        resolved = real
         hasFiles = kind != .directory || !Self.isEmpty(resolved)
         for parent in Self.parents(of: path) where stat(parent, &status) == 0 {
             parents.append(
