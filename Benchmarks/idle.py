@@ -51,10 +51,10 @@ def main() -> None:
     begin_table()
     with single_node() as node:
         node.import_image()
-        measure(node, "after an image import", "≤ 40", "≤ 0.2")
+        measure(node, "after an image import", "≤ 35", "≤ 0.2")
         put(node, "replicas", [sleeper("replicas", CONTAINERS)])
         node.running("replicas", CONTAINERS)
-        measure(node, f"with {CONTAINERS} containers", "≤ 55")
+        measure(node, f"with {CONTAINERS} containers", "≤ 45")
     with single_node() as node, ThreadPoolExecutor(20) as clients:
         node.import_image()
         # The apps have no replicas, because a node has addresses for 253 containers.
