@@ -30,7 +30,7 @@ from workload import EXERCISES, Site, Turn
 
 OUTPUT = Path("Sources/Executables/hot-functions.xz")
 # One pattern may match this much unused code, which keeps the list short.
-UNUSED_BYTES_MAX = 2048
+UNUSED_BYTES_MAX = 256
 TRACEME, PEEKUSER, POKEUSER, CONT, SETOPTIONS, SEIZE = 0, 3, 6, 7, 0x4200, 0x4206
 TRACE_THREADS, KILL_ON_EXIT, WAIT_FOR_THREADS = 0x8, 0x100000, 0x40000000
 INSTRUCTION_POINTER, BREAKPOINT = 128, 0xCC
@@ -54,81 +54,107 @@ def functions_of(program: str) -> list[Function]:
     return sorted(one for one in found if one.size)
 
 
-def trace(command: list[str], functions: list[Function], started: list[int]) -> set[int]:
-    """Runs the program until it ends, and returns the addresses that it reached. Appends its PID to `started`."""
-    with open(f"{DIRECTORY}/daemon.log", "wb") as log:
-        process = subprocess.Popen(command, stdout=log, stderr=log, preexec_fn=lambda: ptrace(TRACEME, 0, 0, 0))
-    os.waitpid(process.pid, 0)
-    ptrace(SETOPTIONS, process.pid, 0, TRACE_THREADS | KILL_ON_EXIT)
-    started.append(process.pid)
-    return follow(process.pid, functions)
+class Tracer:
+    """Collects the addresses of the functions that one process runs."""
+
+    def __init__(self, functions: list[Function]) -> None:
+        self.release: int = next(one.address for one in functions if one.name == RELEASE_FUNCTION)
+        self.addresses: set[int] = {one.address for one in functions} - {self.release}
+        self.first: int = min(one.address for one in functions)
+        self.reached: set[int] = set()
+        self.pid: int = 0
+        self.base: int = 0
+        self.patched: bytearray = bytearray()
+
+    def start(self, command: list[str]) -> None:
+        """Runs the program until it ends."""
+        with open(f"{DIRECTORY}/daemon.log", "wb") as log:
+            process = subprocess.Popen(command, stdout=log, stderr=log, preexec_fn=lambda: ptrace(TRACEME, 0, 0, 0))
+        os.waitpid(process.pid, 0)
+        ptrace(SETOPTIONS, process.pid, 0, TRACE_THREADS | KILL_ON_EXIT)
+        self.follow(process.pid)
+
+    def attach(self, pid: int) -> set[int]:
+        """The same for a program that is running."""
+        seized: set[str] = set()
+        while threads := set(os.listdir(f"/proc/{pid}/task")) - seized:
+            for thread in threads:
+                ptrace(SEIZE, int(thread), 0, TRACE_THREADS | KILL_ON_EXIT)
+            seized |= threads
+        self.follow(pid)
+        return self.reached
+
+    def take(self) -> set[int]:
+        """Returns what has run since the last call, and sets all breakpoints again."""
+        with open(f"/proc/{self.pid}/mem", "r+b", buffering=0) as memory:
+            os.pwrite(memory.fileno(), self.patched, self.base + self.first)
+        reached, self.reached = self.reached, set()
+        return reached
+
+    def follow(self, pid: int) -> None:
+        self.pid, self.base = pid, int(Path(f"/proc/{pid}/maps").read_text().split("-")[0], 16)
+        base, first = self.base, self.first
+        with open(f"/proc/{pid}/mem", "r+b", buffering=0) as memory:
+            code = os.pread(memory.fileno(), max(self.addresses) + 1 - first, base + first)
+            self.patched = bytearray(code)
+            for address in self.addresses:
+                self.patched[address - first] = BREAKPOINT
+            self.patched[self.release - first : self.release - first + len(RETURN_ZERO)] = RETURN_ZERO
+            self.take()
+            ptrace(CONT, pid, 0, 0)
+            while True:
+                # __WNOTHREAD leaves the children of this script's other threads alone.
+                try:
+                    thread, status = os.waitpid(-1, WAIT_FOR_THREADS | 0x20000000)
+                except ChildProcessError:
+                    return
+                if not os.WIFSTOPPED(status):
+                    continue
+                number, is_new_thread = os.WSTOPSIG(status), status >> 16
+                address = ptrace(PEEKUSER, thread, INSTRUCTION_POINTER, 0) - 1 - base
+                if number == signal.SIGTRAP and not is_new_thread and address in self.addresses:
+                    self.reached.add(address)
+                    os.pwrite(memory.fileno(), code[address - first : address - first + 1], base + address)
+                    ptrace(POKEUSER, thread, INSTRUCTION_POINTER, base + address)
+                ptrace(CONT, thread, 0, 0 if number in (signal.SIGTRAP, signal.SIGSTOP) else number)
 
 
-def attach(pid: int, functions: list[Function]) -> set[int]:
-    """The same for a program that is running."""
-    seized: set[str] = set()
-    while threads := set(os.listdir(f"/proc/{pid}/task")) - seized:
-        for thread in threads:
-            ptrace(SEIZE, int(thread), 0, TRACE_THREADS | KILL_ON_EXIT)
-        seized |= threads
-    return follow(pid, functions)
-
-
-def follow(pid: int, functions: list[Function]) -> set[int]:
-    base = int(Path(f"/proc/{pid}/maps").read_text().split("-")[0], 16)
-    release = next(one.address for one in functions if one.name == RELEASE_FUNCTION)
-    addresses = {one.address for one in functions} - {release}
-    first = min(one.address for one in functions)
-    reached = {release}
-    with open(f"/proc/{pid}/mem", "r+b", buffering=0) as memory:
-        code = os.pread(memory.fileno(), max(addresses) + 1 - first, base + first)
-        patched = bytearray(code)
-        for address in addresses:
-            patched[address - first] = BREAKPOINT
-        patched[release - first : release - first + len(RETURN_ZERO)] = RETURN_ZERO
-        os.pwrite(memory.fileno(), patched, base + first)
-        ptrace(CONT, pid, 0, 0)
-        while True:
-            # __WNOTHREAD leaves the children of this script's other threads alone.
-            try:
-                thread, status = os.waitpid(-1, WAIT_FOR_THREADS | 0x20000000)
-            except ChildProcessError:
-                return reached
-            if not os.WIFSTOPPED(status):
-                continue
-            number, is_new_thread = os.WSTOPSIG(status), status >> 16
-            address = ptrace(PEEKUSER, thread, INSTRUCTION_POINTER, 0) - 1 - base
-            if number == signal.SIGTRAP and not is_new_thread and address in addresses:
-                reached.add(address)
-                os.pwrite(memory.fileno(), code[address - first : address - first + 1], base + address)
-                ptrace(POKEUSER, thread, INSTRUCTION_POINTER, base + address)
-            ptrace(CONT, thread, 0, 0 if number in (signal.SIGTRAP, signal.SIGSTOP) else number)
-
-
-def work(node: Node) -> None:
+def work(node: Node, tracer: Tracer) -> list[set[int]]:
+    """The functions of each kind of work, the most frequent kind first. The daemon unmaps its code after the start."""
     eventually("the node is ready", node.is_ready)
+    time.sleep(2)
+    start = tracer.take()
     node.import_image()
-    node.run("deploy", "web", "--image", IMAGE, "--replicas", "3", "--port", "8000:8080", "--health-tcp", "8080")
+    images = tracer.take()
+    node.run("deploy", "web", "--image", IMAGE, "--replicas", "12", "--port", "8000:8080", "--health-tcp", "8080")
     with ThreadPoolExecutor(8) as clients:
         list(clients.map(lambda number: put(node, f"app-{number}", [sleeper("web", number % 2)]), range(16)))
-    node.run("app", "update", "web", "--env", "RELEASE=2")
-    for command in ("ps", "status", "app ls", "image ls", "logs web", "exec web.1 -- true"):
+    node.running("app-15", 1)
+    node.run("ps")
+    deploys = tracer.take()
+    node.run("app", "update", "web", "--env", "RELEASE=2", "--update-parallelism", "0")
+    for command in ("status", "app ls", "image ls", "logs web", "exec web.1 -- true"):
         node.run(*command.split())
-    # The periodic work.
-    time.sleep(15)
+    time.sleep(3)
+    commands = tracer.take()
+    # The slowest periodic work runs every 30 s.
+    time.sleep(31)
+    idle = tracer.take()
     node.run("app", "delete", "web", "--yes")
+    commands |= tracer.take()
     run("ip", "link", "add", "uplink", "type", "veth")
     run("ip", "address", "add", "198.18.9.1/24", "dev", "uplink")
     run("ip", "link", "set", "uplink", "up")
     node.run("cluster", "init", "--advertise", "198.18.9.1")
     time.sleep(5)
+    return [idle, deploys & images, images, deploys, commands, start, tracer.reached]
 
 
 def used_in_cluster(functions: list[Function]) -> set[int]:
     # The tracers end when the site has stopped its nodes.
     with ThreadPoolExecutor(3) as tracers, contextlib.ExitStack() as stack:
         site = Site(stack)
-        traces = [tracers.submit(attach, node.process.pid, functions) for node in site.nodes]
+        traces = [tracers.submit(Tracer(functions).attach, node.process.pid) for node in site.nodes]
         for number, exercise in enumerate(EXERCISES):
             with Turn(site, site[number % 3], f"{exercise.__name__}{number}") as turn:
                 exercise(turn)
@@ -156,20 +182,24 @@ def main() -> None:
     program, node = f"{BINARIES}/hivemindd", Node(f"{DIRECTORY}/s")
     functions = functions_of(program)
     command = [program, "daemon", "--data-dir", f"{DIRECTORY}/d", "--socket", node.socket, "--node-name", "bench"]
-    started: list[int] = []
-    with ThreadPoolExecutor(1) as tracer:
-        traced = tracer.submit(trace, command, functions, started)
+    tracer = Tracer(functions)
+    with ThreadPoolExecutor(1) as thread:
+        traced = thread.submit(tracer.start, command)
         try:
-            work(node)
+            groups = work(node, tracer)
         finally:
-            for pid in started:
-                os.kill(pid, signal.SIGKILL)
-        used = traced.result()
-    used_later = used_in_cluster(functions) - used
-    # A standalone node maps only the first group.
-    lines = [f"{each}\n" for group in (used, used_later) for each in patterns(functions, group)]
+            if tracer.pid:
+                os.kill(tracer.pid, signal.SIGKILL)
+        traced.result()
+    lines: list[str] = []
+    placed: set[int] = set()
+    for group in [*groups, used_in_cluster(functions)]:
+        # The linker keeps a function's first place, so a later pattern may match it at no cost.
+        left = [one for one in functions if one.address not in placed]
+        lines += [f"{each}\n" for each in patterns(left, group)]
+        placed |= group
     OUTPUT.write_bytes(lzma.compress("".join(lines).encode()))
-    print(f"{len(used | used_later):,} of {len(functions):,} functions ran; wrote {OUTPUT}")
+    print(f"{len(placed):,} of {len(functions):,} functions ran; wrote {OUTPUT}")
 
 
 if __name__ == "__main__":
