@@ -2,6 +2,7 @@
 """A node with a Docker socket and the image `base:1`, for the tests of builds that a client starts."""
 
 import json
+import re
 import tempfile
 from pathlib import Path
 
@@ -30,6 +31,12 @@ COPY --link --chmod=644 --from=first /result /result
     "token": "secret",
 }
 MODERN_RESULT = "linux secret extra kept\n"
+
+
+def sent_bytes(log):
+    """The largest transfer of a context."""
+    units = {"B": 1, "kB": 1e3, "MB": 1e6}
+    return max(float(size) * units[unit] for size, unit in re.findall(r"transferring context: ([\d.]+)(\w+)", log))
 
 
 class DockerfileTest(NodeTest):

@@ -32,7 +32,6 @@ import sys
 import tarfile
 import tempfile
 import threading
-import time
 import weakref
 import webbrowser
 from collections.abc import Callable, Iterable
@@ -246,11 +245,11 @@ def mode_of(status: os.stat_result) -> int:
     return 0o755 if IS_WINDOWS else stat.S_IMODE(status.st_mode)
 
 
-def write_tar(stream: IO[bytes], files: Iterable[tuple[str, Path]], modified: int | None = None) -> None:
+def write_tar(stream: IO[bytes], files: Iterable[tuple[str, Path]]) -> None:
     with tarfile.open(fileobj=stream, mode="w|", bufsize=1 << 16) as archive:
         for name, path in files:
             own, member = path.lstat(), tarfile.TarInfo(name)
-            member.mode, member.mtime = mode_of(own), modified or int(own.st_mtime)
+            member.mode, member.mtime = mode_of(own), int(own.st_mtime)
             if stat.S_ISREG(own.st_mode):
                 member.size = own.st_size
                 with path.open("rb") as content:
@@ -318,11 +317,11 @@ class Request:
     def answer(self, value: object) -> None:
         self.frame(JSON, json.dumps(value).encode())
 
-    def send_tar(self, files: Iterable[tuple[str, Path]], modified: int | None = None) -> None:
+    def send_tar(self, files: Iterable[tuple[str, Path]]) -> None:
         self.answer(True)
         try:
             with self.connection.makefile("wb") as stream:
-                write_tar(stream, files, modified)
+                write_tar(stream, files)
         except OSError as error:
             # The client only sees that the archive ends early.
             if error.filename:
@@ -445,8 +444,7 @@ class Session:
 
     def on_pack(self, request: Request, folder: str, *names: str) -> None:
         files = [(name, self.access.require(from_node(f"{folder}/{name}"))) for name in names]
-        # BuildKit takes a file with the same size and time for unchanged.
-        request.send_tar(files, int(time.time()))
+        request.send_tar(files)
 
     def on_send(self, request: Request, typed: str, content: str) -> None:
         self.require_copy(typed, is_source=True)

@@ -2,21 +2,14 @@
 """The life of a builder: what travels to it, when it ends, how it fails, and how other nodes reach it."""
 
 import os
-import re
 import signal
 import subprocess
 from pathlib import Path
 
 from assembled_images import busybox_image
 from docker_clients import docker_node
-from dockerfiles import DockerfileTest
+from dockerfiles import DockerfileTest, sent_bytes
 from nodes import NodeTest, eventually, free_port, run
-
-
-def sent_bytes(log):
-    """The largest transfer of a context."""
-    units = {"B": 1, "kB": 1e3, "MB": 1e6}
-    return max(float(size) * units[unit] for size, unit in re.findall(r"transferring context: ([\d.]+)(\w+)", log))
 
 
 def builders(node, state="running"):

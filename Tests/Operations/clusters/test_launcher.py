@@ -11,7 +11,8 @@ import subprocess
 import sys
 
 from assembled_images import busybox_image
-from docker_clients import DOCKER
+from docker_clients import CACHE, DOCKER
+from dockerfiles import sent_bytes
 from nodes import CHECKOUT, DEADLINE, PROGRAMS, Network, NodeTest, eventually, needs
 from ssh_server import Machine
 
@@ -109,6 +110,26 @@ class Launcher(LauncherTest):
         self.write("compose.yaml", COMPOSE + "    portz: []\n")
         self.assertNotIn("/proc/laptop", self.launch("up", code=2))
         self.assertEqual(self.machine.sh("find /tmp -maxdepth 1 -type s -name 'hivemind-*' -user root -mmin -1"), "")
+
+    def test_buildkit_receives_only_changed_files(self):
+        buildx = shutil.copy(CACHE / "docker-buildx", self.machine.directory)
+        self.machine.sh(f"install -t /usr/local/lib/hivemind {buildx}")
+        self.addCleanup(self.machine.sh, "rm /usr/local/lib/hivemind/docker-buildx")
+        self.write("large/Dockerfile", "FROM base:1\nCOPY . /app\n")
+        (self.folder / "large/data").write_bytes(os.urandom(3_000_000))
+
+        def build(note):
+            # The size and the time stay the same, as after `cp -p`.
+            self.write("large/note", note)
+            os.utime(self.folder / "large/note", (1, 1))
+            with self.start("build", "-t", "large:1", "large") as process:
+                log = process.communicate(timeout=DEADLINE)[1].decode()
+            self.assertEqual(process.returncode, 0, log)
+            self.assertEqual(self.server.cli("run", "--rm", "large:1", "cat", "/app/note").stdout, note)
+            return sent_bytes(log)
+
+        self.assertGreater(build("a"), 2_900_000)
+        self.assertLess(build("b"), 10_000)
 
     def test_input_exit_codes_and_a_terminal_pass_through(self):
         self.assertEqual(self.launch("exec", "-i", "box", "--", "od", "-An", "-tx1", stdin=b"\r\n\0"), " 0d 0a 00\n")

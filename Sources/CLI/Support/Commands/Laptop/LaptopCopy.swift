@@ -21,9 +21,8 @@ struct LaptopCopy: Sendable {
     init(of source: String, key: String, _ laptop: Laptop) throws {
         let home: String = getpwuid(getuid()).map { String(cString: $0.pointee.pw_dir) } ?? ""
         let parent: String = "\(home)/.cache/hivemind/launcher"
-        (self.source, self.laptop, directory) = (
-            source, laptop, "\(parent)/\(String(StableHash.of(key.utf8), radix: 36))"
-        )
+        (self.source, self.laptop) = (source, laptop)
+        directory = "\(parent)/\(String(StableHash.of(key.utf8), radix: 36))"
         try createDirectories(directory)
         chmod(parent, 0o700)
         guard FileLock.acquire(open(directory, O_RDONLY | O_CLOEXEC), within: .seconds(1_800)) else {
@@ -41,15 +40,12 @@ struct LaptopCopy: Sendable {
 
     /// - Parameter wanted: the stamp of each entry, by its relative path.
     func update(to wanted: [String: String]) throws {
-        let isEmpty: Bool = try FileManager.default.contentsOfDirectory(atPath: directory).isEmpty
+        let names: [String] = try FileManager.default.contentsOfDirectory(atPath: directory)
         let known: [String: String] =
-            isEmpty ? [:] : (try? JSON.decodeExact([String: String].self, from: Data(contentsOf: record))) ?? [:]
+            names.isEmpty ? [:] : (try? JSON.decodeExact([String: String].self, from: Data(contentsOf: record))) ?? [:]
         guard known != wanted else { return }
         // Without its record, nothing of the copy can be trusted.
-        let stale: [String] =
-            known.isEmpty
-            ? try FileManager.default.contentsOfDirectory(atPath: directory)
-            : known.keys.filter { known[$0] != wanted[$0] }
+        let stale: [String] = known.isEmpty ? names : known.keys.filter { known[$0] != wanted[$0] }
         let needed: [String] = wanted.keys.filter { known[$0] != wanted[$0] }.sorted()
         // An interrupted transfer may leave any of these behind.
         let pending: [String: String] = known.merging((stale + needed).map { ($0, "") }) { $1 }
@@ -63,6 +59,8 @@ struct LaptopCopy: Sendable {
         do { try TarReader.read(to: "/", of: root, TarReader.Options(), socket: connection) } catch {
             throw CLIError(.general, "cannot copy the files of `\(source)`: \(error.message)", hint: "try again")
         }
+        // A backdated file would make BuildKit fetch all files again.
+        for path in needed { utimensat(root, path, nil, AT_SYMLINK_NOFOLLOW) }
         try JSON.encodeExact(wanted).write(to: record, options: .atomic)
     }
 }

@@ -37,8 +37,8 @@ final class BuildxSession: Sendable {
         // The directory's own path may be too long for a socket.
         let path = "/proc/\(getpid())/fd/\(folder)/\(Buildx.socketName)"
         let listener = try ConnectedSocket.listen(at: path)
-        let place: String = "\(ProcessInfo.processInfo.hostName) \(terminal.absolutePath(build.context))"
-        let key: String = "\(place) \(BackdatedFiles.lastChange(in: build))"
+        let place: String = Laptop.shown(terminal.absolutePath(build.context))
+        let key: String = "\(ProcessInfo.processInfo.hostName) \(place) \(BackdatedFiles.lastChange(in: build))"
         let buildx = try Buildx(build, in: directory, socket: path, contextKey: key)
         let opened = try await client.call(
             BuildAPI.connect, body: BuilderSessionRequest(names: build.names), timeout: .seconds(1_000))
