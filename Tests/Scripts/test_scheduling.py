@@ -75,6 +75,13 @@ class Scheduling(unittest.TestCase):
         jobs = [(each.name, each.locks) for each in parts.classes_of(part, counts, importers)]
         self.assertEqual(jobs, [("hops/a/test_shared", ()), ("hops/a/test_locked.C", parts.LOCKS[:1])])
 
+    def test_a_hundred_daemons_run_alone(self):
+        module = "clusters.slow_providers"
+        part = PythonPart("operations/clusters", Load.WAITS, "Tests/Operations", (module,))
+        self.assertIn("\nclass Growth(", TREE.text(part.path(module)))
+        jobs = parts.classes_of(part, {module: {"Growth": 1, "Providers": 1}}, {})
+        self.assertEqual([each.load for each in jobs], [Load.ALONE, Load.WAITS])
+
     def test_the_committed_record_and_the_named_helpers_are_valid(self):
         costs.parse(TREE.text(costs.FILE))
         self.assertLessEqual({parts.MODULE_FIXTURE, *parts.LOCKS}, set(TREE.paths))

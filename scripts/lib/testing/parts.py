@@ -102,6 +102,8 @@ MODULE_FIXTURE = "Tests/Hops/cluster.py"
 # The users of such a file share something on the host, and run one at a time. This one creates a disk at a fixed path.
 # All other tests reserve their ports, subnets and names, or have namespaces.
 LOCKS = ("Tests/Operations/debian_server.py",)
+# A hundred daemons would make other tests miss their deadlines.
+ALONE = ("operations/clusters/slow_providers.Growth",)
 ALIASES = {
     "unit": ("logic", "commands", "fuzz", "threads"),
     "effects": ("network", "runtime"),
@@ -177,7 +179,10 @@ def classes_of(part: PythonPart, counts: dict[str, dict[str, int]], importers: I
             jobs.append(job)
         else:
             for each, count in counts[module].items():
-                jobs.append(dataclasses.replace(job, name=f"{name}.{each}", only_class=each, test_count=count))
+                load = Load.ALONE if f"{name}.{each}" in ALONE else job.load
+                jobs.append(
+                    dataclasses.replace(job, name=f"{name}.{each}", load=load, only_class=each, test_count=count)
+                )
     return jobs
 
 
