@@ -10,8 +10,8 @@ public struct SnapshotSchedule: Hashable, Sendable {
     public static let kept = 7
     /// After the start, so that a node that just begins, or dies again and again, does not begin with this.
     public static let restMilliseconds: Int64 = 60_000
-    /// After an attempt that failed, at most.
-    public static let retryMilliseconds: Int64 = 600_000
+    /// After a failure, at most. `doctor` shows it until then.
+    public static let retryMilliseconds: Int64 = 60_000
 
     /// Above 0.
     public let interval: Int64

@@ -58,7 +58,7 @@ import Testing
         daily.failed(monotonic: 7)
         often.failed(monotonic: 7)
         let now = Timestamp(milliseconds: 0)
-        expectEqual(daily.wait(newest: nil, now: now, monotonic: 7), SnapshotSchedule.retryMilliseconds)
+        expectEqual(daily.wait(newest: nil, now: now, monotonic: 7), 60_000)
         expectEqual(often.wait(newest: nil, now: now, monotonic: 7), 1_000)
     }
 }
