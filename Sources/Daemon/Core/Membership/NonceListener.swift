@@ -62,7 +62,7 @@ package struct NonceListener: Sendable {
         }
     }
 
-    /// - Parameter nonce: what must be heard there; nil when a connection is enough.
+    /// - Parameter nonce: without one, a connection is enough.
     /// - Returns: nil when all is well.
     package static func fault(host: String, port: Int, nonce: [UInt8]?) async -> String? {
         let heard = MultiThreadedEventLoopGroup.singleton.any().makePromise(of: [UInt8].self)
@@ -81,7 +81,7 @@ package struct NonceListener: Sendable {
             return why(error)
         }
         defer { channel.close(promise: nil) }
-        guard let nonce else {
+        guard let nonce, !nonce.isEmpty else {
             heard.succeed([])
             return nil
         }
