@@ -2,6 +2,7 @@
 """Schedules, backups, standbys, autoscaling and hooks in a Compose file."""
 
 import json
+import subprocess
 
 from nodes import CHECKOUT, Node, NodeTest, eventually, image_archive
 from projects import RARELY, Project
@@ -387,6 +388,18 @@ class Declarations(NodeTest):
 
 
 class RealContainers(NodeTest):
+    def test_a_signal_to_exec_ends_the_whole_pipeline(self):
+        node = self.network().node("--min-healthy", "0s").start()
+        node.cli("image", "import", image_archive())
+        node.cli("deploy", "box", "--image", "hivemind/hello:1.0", "--stop-timeout", "0s")
+        script = "(echo ready; exec sleep 987) | cat"
+        command = [*node.enter, node.programs / "hivemind", "exec", "box", "--", "sh", "-c", script]
+        with subprocess.Popen(command, env=node.env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as client:
+            self.assertEqual(client.stdout.readline(), b"ready\n")
+            client.terminate()
+            self.assertEqual(client.wait(30), 143)
+        eventually(lambda: "sleep 987" not in node.cli("top", "box").stdout, "the end of the pipeline", within=20)
+
     def test_hooks_and_a_schedule_run_with_the_settings_of_their_service(self):
         node = self.network().node("--min-healthy", "0s").start()
         node.cli("image", "import", image_archive())

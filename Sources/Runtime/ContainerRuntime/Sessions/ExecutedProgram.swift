@@ -15,13 +15,13 @@ struct ExecutedProgram: Sendable {
     let name: String
     let pid: pid_t
 
-    /// What names of programs begin with that go on by themselves. Nobody waits for their ends but `EventStream`.
+    /// The prefix of detached programs. Only `EventStream` waits for them.
     static let left = "left-"
 
     /// For what is gone already, or was never asked for.
     private static let exitLimit = Duration.seconds(10)
 
-    /// A descriptor that is readable once a process has ended, at once for one that is gone already; -1 where the kernel has none.
+    /// A descriptor that is readable once the process has ended, or -1.
     static func end(of pid: pid_t) -> Int32 {
         let descriptor = hm_pidfd_open(pid)
         guard descriptor == -ESRCH else { return max(-1, descriptor) }
@@ -63,12 +63,15 @@ struct ExecutedProgram: Sendable {
         {}
     }
 
-    /// As from a terminal, what it has started in front hears them too: a shell that ends alone leaves the rest of a pipe behind.
+    /// These go to the process group, so that a whole pipeline ends.
     private static let endings = [SIGINT, SIGQUIT, SIGTERM, SIGHUP]
 
-    /// - Returns: false where it has no group of its own, as the container's first process.
+    /// False for the main process, or without a group of its own.
     private func signalAll(_ number: Int32) -> Bool {
-        !name.isEmpty && pid > 1 && getpgid(pid) == pid && kill(-pid, number) == 0
+        let group: pid_t = getpgid(pid)
+        guard !name.isEmpty, pid > 1, group > 1 else { return false }
+        // With crun, the group's leader has already ended.
+        return (group == pid || kill(group, 0) != 0) && kill(-group, number) == 0
     }
 
     /// Waits for its end, which is near.
