@@ -57,6 +57,9 @@ class Mirror(Registry):
     """`kinds` maps the end of a name, such as `web` or `web:2.0`, to a kind, or to None for an image that is missing."""
 
     def __init__(self, address, kinds=None):
+        # These take seconds to build. On a busy machine, a node would give up its request meanwhile.
+        contents("redis", "7")
+        contents("python", "3.13-slim")
         super().__init__(address)
         self.RequestHandlerClass = MirrorHandler
         self.kinds, self.digests, self.lock = KINDS | (kinds or {}), {}, threading.Lock()
