@@ -37,13 +37,15 @@ DEFAULTS = {
     "cgroup pids.max": "4096 processes",
     "env HIVEMIND_REPLICA": "HIVEMIND_REPLICA",
     "limit open files": "open files",
+    "oom-score": "OOM score",
     "resolver": "/etc/resolv.conf",
 }
 SWAP = ("cgroup memory.memsw.limit_in_bytes", "cgroup memory.swap.max")
 WEIGHT = ("cgroup cpu.shares", "cgroup cpu.weight")
 PERIOD = ("cgroup cpu.cfs_", "cgroup cpu.max")
+OOM = ("oom-score",)
 # Further differences of the defaults, which show only together with some key.
-FOLLOWING = {SWAP: "no swap", WEIGHT: "CPU weight", PERIOD: "periods of 100 ms"}
+FOLLOWING = {SWAP: "no swap", WEIGHT: "CPU weight", PERIOD: "periods of 100 ms", OOM: "Reserved memory lowers"}
 FILE = {"uid": "70", "gid": "71", "mode": "0440"}
 RATES = {
     f"device_{way}_{unit}": [{"path": DISK, "rate": 1 << 20}] for way in ("read", "write") for unit in ("bps", "iops")
@@ -80,6 +82,7 @@ CASES = {
         device_cgroup_rules=["c 1:11 rm"],
     ),
     "cgroups": one(
+        follows=OOM,
         cpus=0.5,
         cpu_shares=300,
         cpuset="0",
@@ -92,7 +95,7 @@ CASES = {
         blkio_config={"weight": 300, **RATES},
     ),
     "deploy": one(
-        follows=SWAP + WEIGHT,
+        follows=SWAP + WEIGHT + OOM,
         deploy={
             "resources": {"limits": {"cpus": "0.25", "memory": "48m", "pids": 50}, "reservations": {"memory": "16m"}}
         },

@@ -39,6 +39,8 @@ awk '$5 ~ "^/(x/.*|dev/shm|sys|proc/sys|proc/kcore|etc/hosts)?$" {
     print $5, $6 peers, ($(i + 1) == "tmpfs" && $5 != "/proc/kcore" ? $(i + 3) : "")
     peers = ""
 }' /proc/self/mountinfo | while read -r point rest; do
+    # crun omits nosuid, nodev and noexec here. No file of /proc/sys needs them.
+    if [ "$point" = /proc/sys ]; then rest=${rest%%,*}; fi
     if [ ! -f "$point" ] || [ "$point" = /etc/hosts ]; then say "mount $point" "$rest"; fi
 done
 find /x /run/secrets -mindepth 1 -maxdepth 2 2>/dev/null | while read -r path; do
