@@ -135,7 +135,12 @@ class DatabaseCluster(Cluster):
             assert (view := self.info(name))["status"] == status, (view["status"], view["problems"])
             return view
 
-        return eventually(look, f"a {status} database")
+        try:
+            return eventually(look, f"a {status} database")
+        except AssertionError as error:
+            logs = self.witness.cli("logs", name, "--tail", "100", code=None)
+            error.add_note(logs.stdout + logs.stderr)
+            raise
 
     def roles(self, name="db"):
         """The nodes of a healthy database, by role."""
