@@ -99,10 +99,12 @@ extension RealNetwork {
 
         @Test func `wrong passwords use up the share of their own namespace only`() async throws {
             try await TestNode.with { node, networking in
-                let hash = try await Shell.run(["openssl", "passwd", "-6", "-salt", "rounds=100000$salt", "sesame"])
-                    .checked().stdout
+                let hash = try await Shell.run(["openssl", "passwd", "-1", "sesame"]).checked().stdout
+                // Every check is charged as the costliest hash of the list. The guesses meet a cheap one, so a slow
+                // machine uses up the share too.
+                let costly = "bob:$2b$12$" + String(repeating: "a", count: 53)
                 var (first, second) = (try target("first.example", []), try target("second.example", []))
-                let users = SecretBytes(Array("ann:\(hash)o\u{600}'b:\(hash)".utf8))
+                let users = SecretBytes(Array("ann:\(hash)o\u{600}'b:\(hash)\(costly)".utf8))
                 (first.users, second.users, second.namespace) = (users, users, "other")
                 #expect(try await networking.serve(WebTable(targets: [first, second])).isEmpty)
                 func statuses(_ host: String, _ login: String, times: Int = 1) async throws -> [Substring] {
@@ -114,7 +116,7 @@ extension RealNetwork {
                 }
                 // No replica exists, so a request that passes the check gets 503.
                 try await expectEqual(statuses("first", "ann:sesame"), ["503"])
-                // The length multiplies the charge, so the share runs out on a slow machine too.
+                // The length multiplies the charge.
                 let guesses = try await statuses("first", "ann:" + String(repeating: "x", count: 300), times: 30)
                 expectEqual(Set(guesses), ["401", "429"], "\(guesses)")
                 #expect(try await statuses("first", "ann:sesame", times: 30).allSatisfy { $0 == "503" })

@@ -53,6 +53,7 @@ import Testing
         | The soft limit of open files is 65536 | that of dockerd | `ulimits` |
         | A container with a memory limit has no swap | as much swap as memory | `memswap_limit` |
         | The CPU weight follows the CPU limit | equal weights | `cpu_shares` |
+        | The OOM score adjustment is 0, or 450 if the daemon runs without its systemd unit. Reserved memory lowers it by up to 450 | 0 | `oom_score_adj` |
         | A tmpfs has the mode 1777 | the mode of the directory that it covers | `mode` |
         | Secrets, and configs with a `mode`, belong to the container's user and are read-only | they belong to root | `uid`, `gid` |
         | `/etc/resolv.conf` names the node's DNS server and the app's search domains | Docker's DNS server | `dns_search`, `dns_opt` |
