@@ -27,12 +27,25 @@ enum UpstreamExchange {
         let query = encode(request, id: id)
         let expected = request.question.map(lowercase)
         let deadline = loop.scheduleTask(in: timeout) { promise.fail(Failure.timeout) }
+        @Sendable func accept(_ message: ByteBuffer) {
+            if let answer = match(Array(message.readableBytesView), id: id, question: expected) {
+                promise.succeed(answer)
+            } else if request.overTCP {
+                // Over UDP the message may be forged, and the right one may still come.
+                promise.fail(Failure.closed)
+            }
+        }
         let connected: EventLoopFuture<any Channel>
         if request.overTCP {
             connected = ClientBootstrap(group: loop).connectTimeout(timeout).channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(
-                        StreamReply(id: id, question: expected, promise: promise))
+                    // At most one message and one read.
+                    var received = ByteBuffer()
+                    let reply = Reply<ByteBuffer>(promise) {
+                        received.writeImmutableBuffer($0)
+                        if let message = received.readLengthPrefixedSlice(as: UInt16.self) { accept(message) }
+                    }
+                    try channel.pipeline.syncOperations.addHandler(reply)
                 }
             }.connect(to: server)
         } else {
@@ -43,7 +56,7 @@ enum UpstreamExchange {
                 .channelInitializer { channel in
                     channel.eventLoop.makeCompletedFuture {
                         try channel.pipeline.syncOperations.addHandler(
-                            DatagramReply(id: id, question: expected, promise: promise))
+                            Reply<AddressedEnvelope<ByteBuffer>>(promise) { accept($0.data) })
                     }
                 }.connect(to: server)
         }
@@ -93,53 +106,16 @@ enum UpstreamExchange {
     }
 }
 
-/// What is not our answer is passed over: it may be forged, and the right one may still come.
-private final class DatagramReply: ChannelInboundHandler {
-    typealias InboundIn = AddressedEnvelope<ByteBuffer>
-    private let id: UInt16
-    private let question: [UInt8]
+private final class Reply<InboundIn>: ChannelInboundHandler {
     private let promise: EventLoopPromise<UpstreamAnswer>
+    private let read: (InboundIn) -> Void
 
-    init(id: UInt16, question: [UInt8], promise: EventLoopPromise<UpstreamAnswer>) {
-        self.id = id
-        self.question = question
+    init(_ promise: EventLoopPromise<UpstreamAnswer>, read: @escaping (InboundIn) -> Void) {
         self.promise = promise
+        self.read = read
     }
 
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        let bytes = Array(unwrapInboundIn(data).data.readableBytesView)
-        if let answer = UpstreamExchange.match(bytes, id: id, question: question) { promise.succeed(answer) }
-    }
-
-    func channelInactive(context: ChannelHandlerContext) { promise.fail(UpstreamExchange.Failure.closed) }
-    func errorCaught(context: ChannelHandlerContext, error: any Error) { promise.fail(error) }
-}
-
-private final class StreamReply: ChannelInboundHandler {
-    typealias InboundIn = ByteBuffer
-    private let id: UInt16
-    private let question: [UInt8]
-    private let promise: EventLoopPromise<UpstreamAnswer>
-    /// At most one message and one read.
-    private var received = ByteBuffer()
-
-    init(id: UInt16, question: [UInt8], promise: EventLoopPromise<UpstreamAnswer>) {
-        self.id = id
-        self.question = question
-        self.promise = promise
-    }
-
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        var data = unwrapInboundIn(data)
-        received.writeBuffer(&data)
-        guard let message = received.readLengthPrefixedSlice(as: UInt16.self) else { return }
-        if let answer = UpstreamExchange.match(Array(message.readableBytesView), id: id, question: question) {
-            promise.succeed(answer)
-        } else {
-            promise.fail(UpstreamExchange.Failure.closed)
-        }
-    }
-
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) { read(unwrapInboundIn(data)) }
     func channelInactive(context: ChannelHandlerContext) { promise.fail(UpstreamExchange.Failure.closed) }
     func errorCaught(context: ChannelHandlerContext, error: any Error) { promise.fail(error) }
 }

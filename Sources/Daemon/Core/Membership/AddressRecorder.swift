@@ -189,7 +189,7 @@ private struct PathTester: Sendable {
 
     func connects(_ way: NodeEndpoint.Way, to node: NodeRow) async -> Bool {
         guard let port = PeerAddress(node.peerAddress)?.port else { return false }
-        return await NonceListener.fault(host: way.remote.description, port: port, nonce: nil) == nil
+        return await NonceListener.fault(host: way.remote.description, port: port) == nil
     }
 
     /// Whether packets of both sizes arrive in both directions.

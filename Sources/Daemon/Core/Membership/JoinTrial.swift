@@ -177,8 +177,7 @@ struct JoinTrial: Sendable {
             for node in nodes {
                 for address in [node.peerAddress, node.apiAddress].compactMap({ PeerAddress($0) }) {
                     group.addTask {
-                        let fault: String? = await NonceListener.fault(
-                            host: address.host, port: address.port, nonce: nil)
+                        let fault: String? = await NonceListener.fault(host: address.host, port: address.port)
                         return fault == nil ? nil : (node.name, address.port)
                     }
                 }

@@ -64,7 +64,7 @@ package struct NonceListener: Sendable {
 
     /// - Parameter nonce: without one, a connection is enough.
     /// - Returns: nil when all is well.
-    package static func fault(host: String, port: Int, nonce: [UInt8]?) async -> String? {
+    package static func fault(host: String, port: Int, nonce: [UInt8] = []) async -> String? {
         let heard = MultiThreadedEventLoopGroup.singleton.any().makePromise(of: [UInt8].self)
         let channel: any Channel
         do {
@@ -72,7 +72,7 @@ package struct NonceListener: Sendable {
                 .connectTimeout(limit)
                 .channelInitializer { channel in
                     channel.eventLoop.makeCompletedFuture {
-                        try channel.pipeline.syncOperations.addHandler(NonceReader(wanted: nonce?.count ?? 0, heard))
+                        try channel.pipeline.syncOperations.addHandler(NonceReader(wanted: nonce.count, heard))
                     }
                 }
                 .connect(host: host, port: port).get()
@@ -81,7 +81,7 @@ package struct NonceListener: Sendable {
             return why(error)
         }
         defer { channel.close(promise: nil) }
-        guard let nonce, !nonce.isEmpty else {
+        guard !nonce.isEmpty else {
             heard.succeed([])
             return nil
         }
