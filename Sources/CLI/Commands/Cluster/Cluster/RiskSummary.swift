@@ -55,7 +55,7 @@ struct RiskSummary {
         switch loss.amount {
         case .nothing: return Cell("nothing")
         case .recent: return Cell(recent + place)
-        case .uncertain: return Cell("\(recent), or everything\(place)")
+        case .uncertain: return Cell("\(recent) if its backup folder survives\(place)")
         case .everything: return Cell("everything\(place)", .bad)
         }
     }
