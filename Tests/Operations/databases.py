@@ -130,13 +130,13 @@ class DatabaseCluster(Cluster):
     def info(self, name="db"):
         return self.witness.api("GET", f"/v1/databases/{name}")
 
-    def wait(self, status="healthy", name="db"):
+    def wait(self, status="healthy", name="db", **options):
         def look():
             assert (view := self.info(name))["status"] == status, (view["status"], view["problems"])
             return view
 
         try:
-            return eventually(look, f"a {status} database")
+            return eventually(look, f"a {status} database", **options)
         except AssertionError as error:
             logs = self.witness.cli("logs", name, "--tail", "100", code=None)
             error.add_note(logs.stdout + logs.stderr)
@@ -256,6 +256,11 @@ class Writer:
     def progress(self):
         count = len(self.acknowledged)
         eventually(lambda: len(self.acknowledged) > count + 3, "acknowledged writes")
+
+    def outrun_slots(self):
+        """Uses more WAL files than the primary keeps for an absent replica."""
+        for _ in range(40):
+            self.query("SELECT txid_current(); SELECT pg_logical_emit_message(false, '', ''), pg_switch_wal()")
 
     def longest_pause(self, since):
         times = [since, *(at for at in list(self.acknowledged.values()) if at > since)]

@@ -3,6 +3,7 @@
 """Runs Patroni 4.1 on the operator's store, with the adjustments that its configuration cannot express."""
 
 import contextlib
+import functools
 import json
 import logging
 import os
@@ -19,6 +20,8 @@ import patroni.ha
 import patroni.postgresql
 import patroni.postgresql.config
 import patroni.utils
+import psutil
+import psycopg2.extensions
 from patroni.__main__ import Patroni
 from patroni.config import Config
 from patroni.log import PatroniLogger
@@ -26,7 +29,7 @@ from patroni.log import PatroniLogger
 from . import data, health
 from .configuration import Configuration, has_backups
 from .link import LEASE, OLD_LEASE, Json, Link, Unreachable
-from .server import session
+from .server import KEEPALIVES, session
 from .settings import DATA, ROLE, RUN, is_disk_full, now
 from .store import Store, member_name
 from .tuning import Tuning
@@ -88,13 +91,24 @@ def is_starting() -> bool:
     return False
 
 
+def replay_marks() -> list[object]:
+    """A server has no position until it is consistent. The WAL file and the disk I/O of its replay show progress."""
+    return [
+        (title[1], process.info["io_counters"][2:4])
+        for process in psutil.process_iter(["cmdline", "io_counters"])
+        if process.info["io_counters"]
+        and (title := re.search(r"startup .*(\w{16})", " ".join(process.info["cmdline"] or [])))
+    ]
+
+
 class Loop(patroni.ha.Ha):
     def __init__(self, daemon: Any, configuration: Configuration) -> None:
         super().__init__(daemon)
         self.link: Link = daemon.dcs.link
         self.published: object = None
         self.progress: int | None = None
-        self.progress_at = now()
+        self.progress_at = self.replayed_at = now()
+        self.marks: list[object] = []
         self.has_streaming_partner = False
         # Commits may have been acknowledged without the standby since the last cycle.
         self.doubts_standby = False
@@ -105,6 +119,8 @@ class Loop(patroni.ha.Ha):
             names or self.any_partner() or ""
         )
         server.config.set_synchronous_standby_names(None)
+        dsn = server.config.format_dsn
+        server.config.format_dsn = lambda login: psycopg2.extensions.make_dsn(dsn(login), **KEEPALIVES)
         is_ready = server.pg_isready
         server.pg_isready = lambda: (
             patroni.postgresql.PgIsReadyStatus.REJECT if server.is_running() and is_starting() else is_ready()
@@ -299,14 +315,17 @@ class Loop(patroni.ha.Ha):
                 f"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE {lost}", OWN_SLOT
             ):
                 server.slots_handler.schedule()
+        marks = replay_marks() if server.is_starting() else []
+        if not marks or marks != self.marks:
+            self.marks, self.replayed_at = marks, now()
+        is_stuck = report["state"] in ("not streaming", "failing to start") or now() - self.replayed_at > 60
         is_needed = self.link.reply["replica"] in (self.link.state["last_primary"], self.link.state.get("standby"))
         is_working = report["state"] in ("streaming", "copying") or report.get("position") != self.progress
         if is_needed or is_working or not self.has_primary() or is_disk_full():
             self.progress, self.progress_at = report.get("position"), now()
-        elif now() - self.progress_at > 15 and report["state"] in ("not streaming", "failing to start"):
-            if self.cannot_catch_up():
-                log.warning("this replica cannot catch up, so it copies the primary again")
-                self.reinitialize()
+        elif is_stuck and now() - self.progress_at > 15 and self.cannot_catch_up():
+            log.warning("this replica cannot catch up, so it copies the primary again")
+            self.reinitialize()
 
     def cannot_catch_up(self) -> bool:
         address, password = self.primary()["address"], self.link.reply["secrets"]["replication"]
@@ -370,6 +389,7 @@ def run(link: Link, configuration: Configuration) -> None:
     for module in (patroni.ha, patroni.dcs, patroni.postgresql, patroni.postgresql.config, patroni.utils):
         module.time = clock
     use_parameters(link, configuration)
+    patroni.psycopg.connect = functools.partial(patroni.psycopg.connect, **KEEPALIVES)
     patroni.dcs.get_dcs = lambda _: Store(link, shared_configuration(link))
     patroni.ha.Ha = lambda daemon: Loop(daemon, configuration)
     patroni.api.RestApiHandler.do_GET_serving = serving

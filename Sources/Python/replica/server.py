@@ -21,6 +21,8 @@ from .settings import ROLE, RUN, VOLUME, Fault
 
 # They override the settings of the server, of a role and of a database.
 OPTIONS = "-c log_statement=none -c default_transaction_read_only=off -c statement_timeout=0 -c idle_in_transaction_session_timeout=0"
+# Without them, a client such as pg_rewind waits two hours for the reply of a server that has lost power.
+KEEPALIVES = {"keepalives_idle": 10, "keepalives_interval": 5, "tcp_user_timeout": 40_000}
 # For a private server on live data: it keeps the WAL for the archive, and confirms nothing to a publisher.
 QUIET = {"archive_command": "", "max_logical_replication_workers": "0", "default_transaction_read_only": "on"}
 
@@ -42,7 +44,8 @@ def error_in(output: str) -> str:
 
 def connect(host: Path | str = RUN, user: str = ROLE, database: str = "postgres", **more: Any) -> Any:
     """If clients have taken all connections, it uses one of those that PostgreSQL keeps for replication."""
-    login = {"host": str(host), "user": user, "dbname": database, "connect_timeout": 3, "tcp_user_timeout": 3000}
+    login = {"host": str(host), "user": user, "dbname": database, "connect_timeout": 3}
+    login |= KEEPALIVES | {"tcp_user_timeout": 3000}
     login |= {"options": f"{OPTIONS} -c synchronous_commit=local -c search_path=pg_catalog"} | more
     try:
         connection = psycopg2.connect(**login)

@@ -92,6 +92,14 @@ import Testing
         expectEqual(expiry(shortLease: true, backsPrimary: true), 9_500)
     }
 
+    @Test func `a replica without the lease does not serve while it still reports being the primary`() {
+        let group = Group(["a", "b", "c"], seed: 1)
+        var (keeper, state) = (group.keeper, group.state)
+        let beat = ReplicaHeartbeat(report: .init(epoch: 0, state: "primary", responsive: true))
+        _ = keeper.step(&state, group.replicas, hearing: (3, beat), now: group.now)
+        expectEqual(keeper.plan(state, group.replicas).members.map(\.isServing), [true, true, false])
+    }
+
     @Test func `after a failed write, a renewal needs a write that voids it`() {
         var group = Group(["a", "b", "c"], seed: 1)
         let before = group.state

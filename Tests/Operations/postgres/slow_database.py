@@ -121,8 +121,7 @@ class Faults(DatabaseTest):
             run("fallocate", "-l", shutil.disk_usage(filler.parent).free - (8 << 20), filler)
             self.nodes.why(f"on node `{self.roles['sync'].name}` has a full disk")
             self.nodes.sql("CREATE TABLE ballast AS SELECT repeat('x', 1000) FROM generate_series(1, 20000)")
-            for _ in range(40):
-                writer.query("SELECT txid_current(); SELECT pg_logical_emit_message(false, '', ''), pg_switch_wal()")
+            writer.outrun_slots()
             self.nodes.sql("DROP TABLE ballast; CHECKPOINT")
             writer.progress()
             filler.unlink()
@@ -163,6 +162,35 @@ class Faults(DatabaseTest):
             self.wait_for_failover(self.roles["primary"])
             writer.progress()
             self.nodes.bring_back(self.roles["primary"])
+
+
+class Rewinds(DatabaseTest):
+    def setUp(self):
+        super().setUp()
+        self.old = self.roles["primary"]
+        self.writer = self.enterContext(Writer(self.nodes))
+        self.nodes.isolate(self.old)
+        self.wait_for_failover(self.old)
+        self.writer.progress()
+
+    def test_a_former_primary_rejoins_if_its_source_loses_power_during_the_rewind(self):
+        # Without large packets, pg_rewind waits for its first file and has nothing to send.
+        chain = "chain input { type filter hook input priority 0; meta l4proto udp meta length > 1000 drop; }"
+        self.old.run("nft", f"table inet stall {{ {chain}; }}")
+        self.nodes.bring_back(self.old)
+        reads = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT pg_read_binary_file%'"
+        eventually(lambda: self.nodes.sql(reads) == "1", "pg_rewind to ask for a file")
+        source = self.roles["sync"]
+        self.nodes.cut_power(source)
+        self.old.run("nft", "delete table inet stall")
+        self.nodes.bring_back(source)
+        self.nodes.wait()
+
+    def test_a_former_primary_rejoins_if_the_wal_since_the_failover_is_gone(self):
+        self.writer.outrun_slots()
+        self.nodes.sql("CHECKPOINT")
+        self.nodes.bring_back(self.old)
+        self.nodes.wait(within=240)
 
 
 class Operations(DatabaseTest):

@@ -124,6 +124,8 @@ package struct DatabaseKeeper: Sendable {
                 report = ReplicaHeartbeat.Report(epoch: old.epoch, state: "starting", responsive: true)
                 report?.tools = old.tools
             }
+            // A replica that was frozen does not know yet that it has lost the lease.
+            if report?.state == "primary", replica.number != state.holder { report?.state = "starting" }
             var held: Replica = replica
             if state.holdsUpdate(of: replica) { held.isOutdated = false }
             return RolePlan.Member(
