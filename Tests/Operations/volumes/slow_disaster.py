@@ -205,8 +205,9 @@ class Disaster(NodeTest):
         node = self.new[1]
         node.cli(*self.restore, "--app", "shop", "--into-namespace", "drill", timeout=LONG)
         self.assertEqual(self.expected - self.rows("drill"), set())
-        # The database's way to the bucket has closed again.
-        self.assertEqual([policy["name"] for policy in node.api("GET", "/v1/egress-policies")["items"]], ["copy-shop"])
+        # The database's way to the bucket has closed again. The restored state may also have the policy of `staging`.
+        policies = node.api("GET", "/v1/egress-policies?namespace=drill")["items"]
+        self.assertEqual([policy["name"] for policy in policies], ["copy-shop"])
         self.assertEqual([route["namespace"] for route in node.json("route", "ls")["items"]], ["default"])
 
     def back_up_the_new_cluster(self):

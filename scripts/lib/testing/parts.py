@@ -102,8 +102,13 @@ MODULE_FIXTURE = "Tests/Hops/cluster.py"
 # The users of such a file share something on the host, and run one at a time. This one creates a disk at a fixed path.
 # All other tests reserve their ports, subnets and names, or have namespaces.
 LOCKS = ("Tests/Operations/debian_server.py",)
-# A hundred daemons would make other tests miss their deadlines.
-ALONE = ("operations/clusters/slow_providers.Growth",)
+ALONE = (
+    # A hundred daemons would make other tests miss their deadlines.
+    "operations/clusters/slow_providers.Growth",
+    # They read up to 600,000 files at a low priority, and one of them must do so within a freeze.
+    "operations/security/slow_large_files.LargeFiles",
+    "operations/security/slow_large_files.LargeStandby",
+)
 ALIASES = {
     "unit": ("logic", "commands", "fuzz", "threads"),
     "effects": ("network", "runtime"),
