@@ -23,6 +23,8 @@ JOBS_PER_CPU = 4
 # One more job starts if the CPUs were idle for this share of these seconds, whatever the records say.
 IDLE_SHARE = 0.15
 IDLE_SECONDS = 2
+# The records come from a fast machine. On a slower one, the load average shows that fewer jobs fit.
+RUNNABLE_PER_CPU = 3
 
 
 @dataclass(frozen=True)
@@ -94,12 +96,18 @@ def class_limit_seconds(cost: Cost | None) -> float:
 
 
 def next_job(
-    costs: dict[str, Cost], machine: Machine, pending: list[Part], running: list[Part], is_idle: bool = False
+    costs: dict[str, Cost],
+    machine: Machine,
+    pending: list[Part],
+    running: list[Part],
+    is_idle: bool = False,
+    runnable: float = 0,
 ) -> Part | None:
     """The longest job that fits beside the running ones. Those that need an idle machine run last."""
     used = [cost_of(job, costs) for job in running]
     load = sum(cost.cpu_seconds / max(cost.seconds, 1) for cost in used)
-    is_full = (load > CPU_SHARE * machine.cpus and not is_idle) or len(running) >= JOBS_PER_CPU * machine.cpus
+    is_busy = load > CPU_SHARE * machine.cpus or (bool(running) and runnable > RUNNABLE_PER_CPU * machine.cpus)
+    is_full = (is_busy and not is_idle) or len(running) >= JOBS_PER_CPU * machine.cpus
     if is_full or any(job.load is Load.ALONE for job in running):
         return None
     order = sorted(pending, key=lambda job: (job.load is Load.ALONE, -cost_of(job, costs).seconds))
