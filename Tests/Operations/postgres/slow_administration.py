@@ -168,11 +168,15 @@ class OneNode(AdministrationTest):
             self.project("shop", web, rule, image=image, volumes=["data:/var/lib/postgresql/data"])
             return self.cli("up", **options)
 
+        def full_backups():
+            """A restart of the primary may add an incremental backup of the old version."""
+            return {backup["name"] for backup in nodes.info("shop-pg")["backups"] if backup["type"] == "full"}
+
         self.addCleanup(nodes.witness.discard, "database", "rm", "shop-pg", "--volumes", "--yes")
         self.addCleanup(nodes.witness.discard, "app", "rm", "shop", "--yes")
         up(IMAGE)
         eventually(lambda: nodes.sql("TABLE t", name="shop-pg"), "the table of the other service")
-        before = eventually(lambda: nodes.info("shop-pg")["backups"], "a backup")
+        before = eventually(full_backups, "a backup")
         done = up(NEW, code=None)
         self.assertNotEqual(done.returncode, 0)
         self.assertIn("hivemind database upgrade shop-pg", " ".join(f"{done.stdout} {done.stderr}".split()))
@@ -181,7 +185,7 @@ class OneNode(AdministrationTest):
 
         self.assertIn(f"set `image: {NEW}`", self.cli("database", "upgrade", "shop/pg", "--image", NEW).stderr)
         self.connect("shop-pg.app-url", "ALTER TABLE t ADD s text; INSERT INTO t VALUES (2)", project="shop")
-        eventually(lambda: len(nodes.info("shop-pg")["backups"]) > len(before), "a backup of the new version")
+        eventually(lambda: full_backups() - before, "a backup of the new version")
         self.cli("database", "verify", "shop-pg")
         up(NEW)
         self.assertIn(f"image: {NEW}", up(IMAGE, code=7).stderr)
