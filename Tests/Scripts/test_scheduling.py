@@ -39,9 +39,10 @@ class Scheduling(unittest.TestCase):
 
     def test_no_job_joins_an_overloaded_machine_although_the_records_leave_room(self):
         state = {"a": Cost(10, 1, 1)}, Machine(cpus=2, megabytes=16000), [job("b")]
-        self.assertEqual([costs.next_job(*state, [job("a")], runnable=count) for count in (4, 20)], [job("b"), None])
-        self.assertEqual(costs.next_job(*state, [job("a")], is_idle=True, runnable=20), job("b"))
-        self.assertEqual(costs.next_job(*state, [], runnable=20), job("b"))
+        two = [job("a"), job("a")]
+        self.assertEqual([costs.next_job(*state, two, runnable=count) for count in (4, 20)], [job("b"), None])
+        self.assertEqual(costs.next_job(*state, two, is_idle=True, runnable=20), job("b"))
+        self.assertEqual(costs.next_job(*state, two[:1], runnable=20), job("b"))
 
     def test_a_job_waits_for_memory_unless_nothing_runs(self):
         recorded = {"a": Cost(30, 1, 8000), "b": Cost(20, 1, 20000), "c": Cost(10, 1, 1000)}

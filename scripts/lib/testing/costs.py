@@ -24,6 +24,7 @@ JOBS_PER_CPU = 4
 IDLE_SHARE = 0.15
 IDLE_SECONDS = 2
 # The records come from a fast machine. On a slower one, the load average shows that fewer jobs fit.
+# Two always do, because the average also counts other programs.
 RUNNABLE_PER_CPU = 3
 
 
@@ -106,7 +107,7 @@ def next_job(
     """The longest job that fits beside the running ones. Those that need an idle machine run last."""
     used = [cost_of(job, costs) for job in running]
     load = sum(cost.cpu_seconds / max(cost.seconds, 1) for cost in used)
-    is_busy = load > CPU_SHARE * machine.cpus or (bool(running) and runnable > RUNNABLE_PER_CPU * machine.cpus)
+    is_busy = load > CPU_SHARE * machine.cpus or (len(running) > 1 and runnable > RUNNABLE_PER_CPU * machine.cpus)
     is_full = (is_busy and not is_idle) or len(running) >= JOBS_PER_CPU * machine.cpus
     if is_full or any(job.load is Load.ALONE for job in running):
         return None
