@@ -57,7 +57,7 @@ extension BlackBox {
                     umask 077
                     "$2/packaging/tree" built stage "/a b/"
                     stat -c %a "stage/a b" "stage/a b/man/man1/hivemind.1.gz"
-                    grep ^ExecStart "stage/a b/lib/systemd/system/hivemind.service"
+                    grep ^ExecStart= "stage/a b/lib/systemd/system/hivemind.service"
                     "$2/packaging/tree" built stage relative 2>/dev/null || echo refused
 
                     "$2/packaging/tree" built archive /usr/local

@@ -23,6 +23,7 @@ extension BlackBox.Installation {
         "libnl-3-200": "3.5.0", "libnl-nf-3-200": "3.5.0", "libnl-route-3-200": "3.5.0", "libseccomp2": "2.5.3",
         "libsqlite3-0": "3.37.2", "zlib1g": "1:1.2.11", "libcurl4": "7.81.0", "containerd": "1.6.12", "runc": "1.1.0",
         "ca-certificates": "20211016", "gpgv": "2.2.27", "debconf": "1.5.79", "libsystemd0": "249", "mount": "2.37.2",
+        "crun": "0.17",
     ]
 
     /// A build on a newer system than Debian 12 needs that system's libraries.
