@@ -14,47 +14,39 @@ from testing.results import Result
 
 TREE = Tree.of_checkout(ROOT)
 KNOWN = parts.all_parts(ROOT, runs_slow=True)
+MACHINE = Machine(cpus=2, megabytes=16000)
 
 
 def job(name, load=Load.WAITS, locks=()):
     return PythonPart(name, load, "", (), locks=locks)
 
 
-def started(pending, running=(), **recorded):
+def started(pending, running=(), lanes=3, **recorded):
     pending, active = list(pending), list(running)
-    while chosen := costs.next_job(recorded, Machine(cpus=2, megabytes=16000), pending, active):
+    while chosen := costs.next_job(recorded, MACHINE, pending, active, lanes):
         pending.remove(chosen)
         active.append(chosen)
     return "".join(each.name for each in active[len(running) :])
 
 
 class Scheduling(unittest.TestCase):
-    def test_the_longest_start_until_the_cpus_are_busy(self):
+    def test_the_longest_start_until_the_lanes_are_full(self):
         recorded = {"a": Cost(10, 1, 1), "b": Cost(100, 90, 1), "c": Cost(300, 60, 1), "d": Cost(50, 40, 1)}
         self.assertEqual(started(map(job, "abcd"), **recorded), "cbd")
 
-    def test_idle_cpus_start_a_job_although_the_records_say_that_they_are_busy(self):
-        state = {"a": Cost(10, 20, 1)}, Machine(cpus=2, megabytes=16000), [job("b")], [job("a")]
-        self.assertEqual([costs.next_job(*state, is_idle=is_idle) for is_idle in (False, True)], [None, job("b")])
+    def test_the_idle_time_opens_and_closes_lanes(self):
+        self.assertEqual([costs.adjusted_lanes(MACHINE, 4, idle) for idle in (0.5, 0.08, 0)], [5, 4, 3])
 
-    def test_no_job_joins_an_overloaded_machine_although_the_records_leave_room(self):
-        state = {"a": Cost(10, 1, 1)}, Machine(cpus=2, megabytes=16000), [job("b")]
-        two = [job("a"), job("a")]
-        self.assertEqual([costs.next_job(*state, two, runnable=count) for count in (4, 20)], [job("b"), None])
-        self.assertEqual(costs.next_job(*state, two, is_idle=True, runnable=20), job("b"))
-        self.assertEqual(costs.next_job(*state, two[:1], runnable=20), job("b"))
+    def test_each_cpu_has_one_to_four_lanes(self):
+        self.assertEqual([costs.adjusted_lanes(MACHINE, 2, 0), costs.adjusted_lanes(MACHINE, 8, 1)], [2, 8])
 
     def test_a_job_waits_for_memory_unless_nothing_runs(self):
         recorded = {"a": Cost(30, 1, 8000), "b": Cost(20, 1, 20000), "c": Cost(10, 1, 1000)}
         self.assertEqual(started(map(job, "abc"), **recorded), "ac")
         self.assertEqual(started([job("b")], **recorded), "b")
 
-    def test_jobs_without_a_record_count_as_heavy(self):
-        self.assertEqual(started(map(job, "abcdef")), "abcd")
-        self.assertEqual(started(job(name, Load.COMPUTES) for name in "abc"), "ab")
-
-    def test_the_number_of_idle_jobs_is_limited(self):
-        self.assertEqual(len(started(map(job, "abcdefghij"), **dict.fromkeys("abcdefghij", Cost(0, 0, 0)))), 8)
+    def test_jobs_without_a_record_count_as_long_and_heavy(self):
+        self.assertEqual(started(map(job, "abcdefg"), lanes=8, a=Cost(500, 1, 2048)), "bcdef")
 
     def test_a_job_that_needs_an_idle_machine_runs_last_and_alone(self):
         alone = job("a", Load.ALONE)

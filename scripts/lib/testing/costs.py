@@ -15,17 +15,13 @@ FILE = "scripts/lib/testing/costs.txt"
 HEADER = """# Written by `scripts/test --all --record`.
 # Elapsed seconds, CPU seconds, peak memory in MiB, and the Python test class or Swift part.
 """
-# Another job starts while the running ones use at most this share of the CPUs. The new job fills the rest.
-CPU_SHARE = 0.75
 MEMORY_SHARE = 0.75
 # Tests that mostly wait still compute in bursts, which must not add up to a missed deadline.
 JOBS_PER_CPU = 4
-# One more job starts if the CPUs were idle for this share of these seconds, whatever the records say.
-IDLE_SHARE = 0.15
-IDLE_SECONDS = 2
-# The records come from a fast machine. On a slower one, the load average shows that fewer jobs fit.
-# Two always do, because the average also counts other programs.
-RUNNABLE_PER_CPU = 3
+# The idle time of the CPUs decides how many jobs run, because the records come from another machine.
+# A shorter period would take each pause of a long job for free capacity.
+PERIOD_SECONDS = 12
+IDLE_SHARE, SATURATED_SHARE = 0.12, 0.03
 
 
 @dataclass(frozen=True)
@@ -46,10 +42,18 @@ def this_machine() -> Machine:
     return Machine(len(os.sched_getaffinity(0)), int(kilobytes) >> 10)
 
 
-class IdleMeter:
-    """A job may wait for a long time and then compute, so its average use says little about this moment."""
+def adjusted_lanes(machine: Machine, running: int, idle_share: float) -> int:
+    """How many jobs may run in the next period. On saturated CPUs, the next job that ends is not replaced."""
+    step = 1 if idle_share > IDLE_SHARE else -1 if idle_share < SATURATED_SHARE else 0
+    return min(max(running + step, machine.cpus), JOBS_PER_CPU * machine.cpus)
 
-    def __init__(self) -> None:
+
+class Lanes:
+    """Measures the idle time of the CPUs, and adjusts the number of jobs once in each period."""
+
+    def __init__(self, machine: Machine) -> None:
+        self.machine: Machine = machine
+        self.count: int = machine.cpus + 1
         self.read_at: float = time.monotonic()
         self.ticks: int = self.idle_ticks()
 
@@ -59,13 +63,14 @@ class IdleMeter:
         rows = [line.split() for line in Path("/proc/stat").read_text(encoding="ascii").splitlines()]
         return sum(int(row[4]) for row in rows if row[0] in own)
 
-    def has_room(self, machine: Machine) -> bool:
-        """True at most once in IDLE_SECONDS, so that the next measurement includes the new job."""
+    def current(self, running: int) -> int:
         seconds = time.monotonic() - self.read_at
-        if seconds < IDLE_SECONDS:
-            return False
-        before, self.ticks, self.read_at = self.ticks, self.idle_ticks(), time.monotonic()
-        return (self.ticks - before) / os.sysconf("SC_CLK_TCK") > IDLE_SHARE * seconds * machine.cpus
+        # A job that has just ended is replaced first, so that it does not count as a closed lane.
+        if seconds >= PERIOD_SECONDS and running >= self.count:
+            before, self.ticks, self.read_at = self.ticks, self.idle_ticks(), time.monotonic()
+            idle_seconds = (self.ticks - before) / os.sysconf("SC_CLK_TCK")
+            self.count = adjusted_lanes(self.machine, running, idle_seconds / seconds / self.machine.cpus)
+        return self.count
 
 
 def parse(text: str) -> dict[str, Cost]:
@@ -88,7 +93,7 @@ def updated(costs: dict[str, Cost], results: list[Result], jobs: set[str], other
 def cost_of(job: Part, costs: dict[str, Cost]) -> Cost:
     """A job without a record counts as long and heavy."""
     seconds = 1200 if isinstance(job, SwiftPart) else 600
-    return costs.get(job.name, Cost(seconds, seconds if job.load is Load.COMPUTES else seconds / 2, 2048))
+    return costs.get(job.name, Cost(seconds, seconds, 2048))
 
 
 def class_limit_seconds(cost: Cost | None) -> float:
@@ -97,24 +102,15 @@ def class_limit_seconds(cost: Cost | None) -> float:
 
 
 def next_job(
-    costs: dict[str, Cost],
-    machine: Machine,
-    pending: list[Part],
-    running: list[Part],
-    is_idle: bool = False,
-    runnable: float = 0,
+    costs: dict[str, Cost], machine: Machine, pending: list[Part], running: list[Part], lanes: int
 ) -> Part | None:
     """The longest job that fits beside the running ones. Those that need an idle machine run last."""
-    used = [cost_of(job, costs) for job in running]
-    load = sum(cost.cpu_seconds / max(cost.seconds, 1) for cost in used)
-    is_busy = load > CPU_SHARE * machine.cpus or (len(running) > 1 and runnable > RUNNABLE_PER_CPU * machine.cpus)
-    is_full = (is_busy and not is_idle) or len(running) >= JOBS_PER_CPU * machine.cpus
-    if is_full or any(job.load is Load.ALONE for job in running):
+    if len(running) >= lanes or any(job.load is Load.ALONE for job in running):
         return None
     order = sorted(pending, key=lambda job: (job.load is Load.ALONE, -cost_of(job, costs).seconds))
     if not running:
         return next(iter(order), None)
-    free = MEMORY_SHARE * machine.megabytes - sum(cost.megabytes for cost in used)
+    free = MEMORY_SHARE * machine.megabytes - sum(cost_of(job, costs).megabytes for job in running)
     held = {lock for job in running for lock in job.locks}
     fitting = (job for job in order if cost_of(job, costs).megabytes <= free and held.isdisjoint(job.locks))
     return next((job for job in fitting if job.load is not Load.ALONE), None)

@@ -47,6 +47,7 @@ class Rules:
     next_job: Callable[[list[Part], list[Part]], Part | None]
     limit_seconds: Callable[[Part], float]
     supervises: bool
+    samples_memory: bool
     requires_programs: bool
     prints_output: bool
 
@@ -121,7 +122,7 @@ class Job:
         now = time.monotonic()
         if now > self.started + (limit := self.rules.limit_seconds(self.plan.part)):
             self.stop(f"the tests did not end within {limit / 60:.0f} minutes")
-        if self.rules.supervises and now > self.sample_at:
+        if self.rules.samples_memory and now > self.sample_at:
             self.megabytes = max(self.megabytes, supervisor.megabytes_below(self.process.pid))
             self.sample_at = now + MEMORY_SAMPLE_SECONDS
         if self.kill_at is not None and now > self.kill_at:
