@@ -34,9 +34,10 @@ MODERN_RESULT = "linux secret extra kept\n"
 
 
 def sent_bytes(log):
-    """The largest transfer of a context."""
+    """The largest transfer of a context. Before the first byte, BuildKit prints only the elapsed time."""
     units = {"B": 1, "kB": 1e3, "MB": 1e6}
-    return max(float(size) * units[unit] for size, unit in re.findall(r"transferring context: ([\d.]+)(\w+)", log))
+    transfers = re.findall(r"transferring context: ([\d.]+)([kM]?B)", log)
+    return max(float(size) * units[unit] for size, unit in transfers)
 
 
 class DockerfileTest(NodeTest):

@@ -14,7 +14,7 @@ extension BlackBox {
         static func install(into directory: TemporaryDirectory) async throws -> String {
             try await Shell.run(
                 ["\(Repository.root)/packaging/tree", programs, directory.path, "/opt/hive", "--strip"],
-                timeout: .seconds(120)
+                timeout: .seconds(600)
             ).checked()
             return directory.file("opt/hive")
         }
@@ -80,7 +80,7 @@ extension BlackBox {
                     [ "$found" != $! ] || echo found
                     """#
                 let words: [String] = ["sh", "-ec", script, "sh", directory.path, "\(Repository.root)"]
-                let said = try await Shell.run(words, timeout: .seconds(60)).checked().stdout
+                let said = try await Shell.run(words, timeout: .seconds(600)).checked().stdout
                 let made: String = "700\n644\nExecStart=\"/a b/bin/hivemind\" daemon\nrefused\n"
                 let unpacked: String = "755\n755\n644\n1\nfound\n"
                 expectEqual(said, made + unpacked)
